@@ -2,8 +2,10 @@
 
 from msgspec import Struct, structs
 
+from .serializable import SerializableStruct
 
-class Counters(Struct):
+
+class Counters(SerializableStruct, Struct):
     """The update counts reported in a statement's result summary."""
 
     nodes_created: int = 0

@@ -9,9 +9,10 @@ from msgspec import Struct, structs
 
 from .errors import LimitError, TypeMismatch
 from .limits import ORIGIN_TEXT_MAX
+from .serializable import SerializableStruct
 
 
-class Origin(Struct, frozen=True, omit_defaults=True):
+class Origin(SerializableStruct, Struct, frozen=True, omit_defaults=True):
     """The client, tool and reason behind a transaction. Every field is optional.
 
     >>> Origin("claude", tool="store").updated(Origin(tool="update", reason="a correction"))

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import sys
 from functools import cache
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
+
+NOT_JSON: Final = object()
+"""An attribute with this value makes FastAPI refuse an object. It would otherwise write all of its ``vars``."""
 
 
 class _PydanticSerializer:
@@ -34,8 +37,44 @@ class Serializable:
         return core_schema.is_instance_schema(cls, serialization=_serialization())
 
     @classmethod
-    def __get_pydantic_json_schema__(cls, schema: object, handler: object) -> dict[str, str]:
+    def __get_pydantic_json_schema__(cls, schema: object, handler: object) -> dict[str, Any]:
+        if cls._JSON_TYPE == "array":
+            return {"type": "array", "items": {}}  # generators of clients need the items
         return {"type": cls._JSON_TYPE}
+
+
+class SerializableStruct(Serializable):
+    """A mixin for a struct that a public call returns. ``dict(value)`` gives its fields, which FastAPI relies on."""
+
+    __slots__ = ()
+    __struct_fields__: ClassVar[tuple[str, ...]]
+
+    __iter__ = None  # Python would otherwise iterate by calling ``__getitem__`` with numbers
+
+    def keys(self) -> tuple[str, ...]:
+        """Return the names of the fields."""
+        return self.__struct_fields__
+
+    def __getitem__(self, name: str) -> Any:
+        if name not in self:
+            raise KeyError(name)
+        return getattr(self, name)
+
+    def __contains__(self, name: object) -> bool:
+        return name in self.__struct_fields__
+
+    def _for_json(self) -> dict[str, Any]:
+        return dict(self)
+
+
+def is_read_by_pydantic() -> bool:
+    """Return whether Pydantic asks for the attribute that the calling ``__get__`` or ``__getattr__`` provides.
+
+    To validate a response, it reads each field as an attribute, and takes the field's default if there is none. It has
+    no protocol for other objects than mappings, and ``logging`` and pandas would mistake a row that claimed to be one.
+    """
+    reader = sys._getframe(1).f_back  # pyright: ignore[reportPrivateUsage]
+    return reader is not None and reader.f_globals.get("__name__", "").startswith("pydantic.")
 
 
 def for_json(value: Serializable) -> Any:

@@ -8,6 +8,8 @@ from typing import ClassVar, Final
 from msgspec import Struct
 from msgspec.structs import astuple
 
+from .serializable import SerializableStruct
+
 
 class Span(Struct, frozen=True):
     """A half-open range of character offsets in the query text."""
@@ -43,7 +45,7 @@ def _said(node: Located) -> tuple[object, ...]:
     return astuple(node)[: -node.IGNORED]
 
 
-class Position(Struct, frozen=True):
+class Position(SerializableStruct, Struct, frozen=True):
     """A source position for display: a zero-based offset with a one-based line and column."""
 
     offset: int

@@ -29,11 +29,11 @@ from __future__ import annotations
 from collections.abc import ItemsView, Iterable, KeysView
 from enum import Enum
 from itertools import repeat
-from typing import Any, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from .serializable import Serializable
+from .serializable import Serializable, is_read_by_pydantic
 
 Value: TypeAlias = Any
 """Any MemQL value. A recursive union would be more precise, but would make type errors unreadable."""
@@ -120,6 +120,17 @@ class _Element(Serializable, Struct, frozen=True, gc=False):
 
     def _for_json(self: Any) -> dict[str, Value]:
         return self.properties
+
+    if not TYPE_CHECKING:  # or any attribute would pass the type checker
+
+        def __getattr__(self, name):
+            """Give Pydantic the properties. It would otherwise fill a response with the defaults of the model."""
+            if name not in self.__struct_fields__ and name in self.properties and is_read_by_pydantic():
+                # For a property such as ``id``, it would get the element's own member without asking here.
+                if hidden := [key for key in self.properties if hasattr(type(self), key)]:
+                    raise TypeError(f"Pydantic cannot read the property `{hidden[0]}`. Pass dict(element) instead.")
+                return self.properties[name]
+            raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}", name=name, obj=self)
 
 
 class Node(_Element, frozen=True, gc=False):

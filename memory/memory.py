@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol
 
 from memoradb.core.errors import QueryWarning
+from memoradb.core.serializable import NOT_JSON
 from memoradb.core.warning import warn_caller
 
 from .operation import Operation, Operations, procedure_name
@@ -51,6 +52,7 @@ class Memory:
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute
+        self._not_json = NOT_JSON
 
     def run(self, operation: Operation[..., Any], given: Mapping[str, Any]) -> Any:
         """Run an operation with named inputs and return its typed result."""

@@ -13,6 +13,7 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, DatabaseClosed
 from memoradb.core.origin import Origin
 from memoradb.core.pieces import paced
+from memoradb.core.serializable import SerializableStruct
 from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value, unshare_properties
@@ -25,7 +26,7 @@ ElementKind: TypeAlias = Literal["node", "relationship", "index"]
 ChangeKind: TypeAlias = Literal["created", "changed", "deleted"]
 
 
-class Change(Struct):
+class Change(SerializableStruct, Struct):
     """The effect of one transaction on one element.
 
     ``element`` is the element id, or the name of an index or constraint. A creation carries the properties, and either
@@ -121,7 +122,7 @@ def _delete(
 # --- the feed ----------------------------------------------------------------
 
 
-class CommittedChanges(Struct, frozen=True):
+class CommittedChanges(SerializableStruct, Struct, frozen=True):
     """The changes of one transaction. Resume the feed after ``position`` to avoid gaps and duplicates."""
 
     position: int

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec import Struct
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.serializable import SerializableStruct
 from memoradb.core.spans import Position, Span, position_of
 
 if TYPE_CHECKING:
@@ -247,7 +248,7 @@ class RuntimeRemark(Struct, frozen=True):
         return Notification(*self.kind.value, description, None, self.is_likely_mistake)
 
 
-class Notification(Struct, frozen=True):
+class Notification(SerializableStruct, Struct, frozen=True):
     """An entry of ``summary.notifications``. ``position`` is None if it concerns the whole statement."""
 
     code: str

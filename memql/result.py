@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias
 from msgspec import Struct
 
 from memoradb.core.counters import Counters
+from memoradb.core.serializable import SerializableStruct
 from memoradb.core.values import Value
 
 from .notifications import Notification
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from .plan.logical import LogicalPlan
 
 
-class Summary(Struct):
+class Summary(SerializableStruct, Struct):
     """Counters, timings and other metadata about an executed statement.
 
     ``query_type`` is ``r``, ``w``, ``rw`` or ``s`` (schema), as in Neo4j's drivers. For EXPLAIN and PROFILE, ``plan``

@@ -7,6 +7,7 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, wraps
 from itertools import chain, islice, repeat
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, Self, TypeAlias, TypeVar, cast
 
 from msgspec.structs import asdict
@@ -16,7 +17,7 @@ from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 from memoradb.core.printable import printable
 from memoradb.core.python_values import python_values
-from memoradb.core.serializable import register_with_fastapi
+from memoradb.core.serializable import Serializable, is_read_by_pydantic, register_with_fastapi
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, Path, Relationship, Value
@@ -46,13 +47,14 @@ PREVIEW_ROWS: Final = 40
 
 
 class Record(tuple[Value, ...]):
-    """One row: a tuple whose fields can also be accessed by column name.
+    """One row: a tuple whose fields can also be accessed by column name, as a key or as an attribute.
 
-    It equals any tuple with the same values. A duplicate name refers to its first column.
+    It equals any tuple with the same values. A duplicate name refers to its first column. A column that is named like
+    a member, such as ``count`` or ``data``, is read as ``record["count"]``.
 
     >>> r = Record.of(("id", "name"), (1, "Ada"))
-    >>> r["name"], r[0], r.keys(), r.data()
-    ('Ada', 1, ('id', 'name'), {'id': 1, 'name': 'Ada'})
+    >>> r["name"], r.name, r[0], r.keys(), r.data()
+    ('Ada', 'Ada', 1, ('id', 'name'), {'id': 1, 'name': 'Ada'})
     """
 
     __slots__ = ()
@@ -87,11 +89,16 @@ class Record(tuple[Value, ...]):
         """Return the row as a dictionary."""
         return dict(zip(self.names, self, strict=True))
 
+    if TYPE_CHECKING:  # each list of columns has a subclass with these attributes
+
+        def __getattr__(self, name: str) -> Value: ...
+
 
 class _NamedRecord(Record):
     """Adds the protocol of named tuples. Without it, Polars takes each record for a column."""
 
     __slots__ = ()
+    _fields: ClassVar[tuple[str, ...]] = ()
     _field_defaults: ClassVar[dict[str, Value]] = {}
 
     def __new__(cls, *fields: Value) -> Self:
@@ -101,14 +108,39 @@ class _NamedRecord(Record):
         return Record.of(self.names, list(map(changed.get, self.names, self)))
 
 
+_MEMBERS: Final = {**vars(tuple), **vars(Record), **vars(_NamedRecord)}
+"""What all records have, by name."""
+
+
+class _ColumnBehindMember:
+    """The attribute for a column that is named like a member of records. Only Pydantic gets the column."""
+
+    def __init__(self, member: Any, place: int) -> None:
+        self._member = member
+        self._place = place
+
+    def __get__(self, record: Record | None, owner: type) -> Any:
+        if record is not None and is_read_by_pydantic():
+            return record[self._place]
+        return self._member.__get__(record, owner) if hasattr(self._member, "__get__") else self._member
+
+
 @lru_cache(maxsize=512)
 def _record_class(names: tuple[str, ...]) -> type[Record]:
     # Inherited annotations would be taken for the names and types of the fields.
     members = {"__slots__": (), "__module__": __name__, "__annotations__": {}, "names": names, "_fields": names}
+    for name in set(names):
+        place = names.index(name)
+        if name.startswith("__"):  # Python and libraries would take it for a protocol
+            continue
+        if name in _MEMBERS:
+            members[name] = _ColumnBehindMember(members.get(name, _MEMBERS[name]), place)
+        else:
+            members[name] = property(itemgetter(place))
     return type("Record", (_NamedRecord,), members)
 
 
-class Result(Sequence[Record]):
+class Result(Serializable, Sequence[Record]):
     """All rows of one statement. Iterating yields ``Record``s.
 
     >>> import memoradb
@@ -120,6 +152,7 @@ class Result(Sequence[Record]):
     """
 
     __slots__ = ("_rows", "_statement", "_values")
+    _JSON_TYPE = "array"
 
     def __init__(self, statement: StatementResult, values: Values = "memoradb") -> None:
         global _knows_fastapi
@@ -127,7 +160,7 @@ class Result(Sequence[Record]):
         self._values = values
         self._rows: list[Record] | None = None
         if not _knows_fastapi and "fastapi" in sys.modules:  # a program may import it after opening its database
-            _knows_fastapi = register_with_fastapi(*_WITHOUT_KEYS)
+            _knows_fastapi = register_with_fastapi(Result, *_WITHOUT_KEYS)
 
     @property
     def columns(self) -> tuple[str, ...]:
@@ -251,6 +284,9 @@ class Result(Sequence[Record]):
         names = self.columns
         return [dict(zip(names, row, strict=True)) for row in self.rows]
 
+    def _for_json(self) -> list[dict[str, Value]]:
+        return self.to_dicts()
+
     def to_arrow(self, portable: bool = False) -> pyarrow.Table:
         """Return all rows as an Arrow table.
 
@@ -261,7 +297,8 @@ class Result(Sequence[Record]):
 
         Args:
             portable: use only types that Polars and Parquet have. Durations become Arrow's durations, or strings if
-                one has months. Datetimes with an offset but no zone name are given in UTC.
+                one has months. Datetimes with an offset but no zone name are given in UTC. Dates and times inside
+                lists and maps keep their types, where they would otherwise be strings.
 
         Raises:
             MissingExtra: pyarrow is not installed.

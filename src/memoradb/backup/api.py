@@ -12,6 +12,7 @@ import msgspec
 
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import BackupError, ForeignDirectory, MemoraDBError, TargetUnavailable
+from memoradb.core.serializable import NOT_JSON, SerializableStruct
 from memoradb.memql.past import time_of
 from memoradb.storage.disk.backup_targets import known_target, record_problem
 from memoradb.storage.disk.vfs import RealVfs
@@ -32,7 +33,7 @@ from .work import Progress
 PathLike: TypeAlias = "str | os.PathLike[str]"
 
 
-class Span(msgspec.Struct, frozen=True, order=True):
+class Span(SerializableStruct, msgspec.Struct, frozen=True, order=True):
     """Log positions and times, all of which can be restored. Before the first commit, the time is 0."""
 
     first_position: int
@@ -66,6 +67,7 @@ class Backup:
         self.location = locate(target)
         self._key = read_key(key, key_file, key_command)
         self._mount: Path | None = None
+        self._not_json = NOT_JSON  # or FastAPI would send the key
 
     def __repr__(self) -> str:
         return f"<Backup {self.location}>"

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.core.mappings import unmap_unused
+from memoradb.core.serializable import SerializableStruct
 from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.checkpoint.beginning import PAST
@@ -45,7 +46,7 @@ _SCRATCH: Final = "salvage"
 _vfs: Final = RealVfs()
 
 
-class Restored(Struct, frozen=True):
+class Restored(SerializableStruct, Struct, frozen=True):
     """A restored directory and its last entry."""
 
     directory: str

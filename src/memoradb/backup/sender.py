@@ -12,6 +12,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import BackupError, StorageError
+from memoradb.core.serializable import SerializableStruct
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED
@@ -40,7 +41,7 @@ class _Undeleted(BackupError):
     """Objects with erased data are still in the target."""
 
 
-class BackedUp(Struct, frozen=True):
+class BackedUp(SerializableStruct, Struct, frozen=True):
     """The last entry that a backup holds, what this run did, and the size of the backup's files."""
 
     position: int

@@ -9,6 +9,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.errors import BackupError, HistoryUnavailable, MemoraDBError
+from memoradb.core.serializable import SerializableStruct
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.history.log_records import LogRecords
@@ -26,7 +27,7 @@ CACHED_FILES: Final = 64
 _ROOT: Final = "/backup"
 
 
-class Verified(Struct, frozen=True):
+class Verified(SerializableStruct, Struct, frozen=True):
     """A backup's last entry, the hash of its state there, and what is wrong with it."""
 
     position: int

@@ -10,13 +10,15 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import msgspec
 from msgspec import Struct
 
+from memoradb.core.serializable import SerializableStruct
+
 if TYPE_CHECKING:
     from memoradb.backup.target import Target
 
 Place: TypeAlias = "str | os.PathLike[str] | Target"
 
 
-class Round(Struct, frozen=True):
+class Round(SerializableStruct, Struct, frozen=True):
     """What rounds have done. ``waiting`` counts files that are incomplete, or that follow a missing one."""
 
     sent: int = 0
@@ -28,7 +30,7 @@ class Round(Struct, frozen=True):
         return Round(*map(sum, zip(msgspec.structs.astuple(self), msgspec.structs.astuple(other), strict=True)))
 
 
-class Status(Struct, frozen=True):
+class Status(SerializableStruct, Struct, frozen=True):
     """One target of a store."""
 
     target: str
