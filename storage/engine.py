@@ -416,11 +416,15 @@ class Engine:
             self.sync_watch.job.start(None)
 
     def _start_builder(self, store: GraphStore) -> None:
-        store.builder = IndexBuilder(store, self.writer_lock, self.supervisor)
-        store.builder.memory = self.memory
-        if self.checkpointer is not None:
-            store.builder.on_built = self.checkpointer.index_built
-            store.builder.on_rebuilt = self.checkpointer.index_rebuilt
+        checkpointer = self.checkpointer
+        store.builder = IndexBuilder(
+            store,
+            self.writer_lock,
+            self.supervisor,
+            memory=self.memory,
+            on_built=checkpointer.index_built if checkpointer else lambda: None,
+            on_rebuilt=checkpointer.index_rebuilt if checkpointer else lambda: None,
+        )
         store.builder.resume()
 
     # --- reading

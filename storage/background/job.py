@@ -50,13 +50,22 @@ class Job:
     A step has succeeded unless it raises or calls ``failed``. One that does the latter chooses its own pause.
     """
 
-    def __init__(self, supervisor: Supervisor, policy: Policy, step: Step, name: str, waiting: Callable[[], int]):
+    def __init__(
+        self,
+        supervisor: Supervisor,
+        policy: Policy,
+        step: Step,
+        name: str,
+        waiting: Callable[[], int],
+        matters: Callable[[], bool],
+        after_step: Callable[[], None],
+    ) -> None:
         self._supervisor, self.policy, self._step, self.name = supervisor, policy, step, name
         self.waiting = waiting
         """Returns how many items wait for the job, such as commits or memories."""
-        self.matters: Callable[[], bool] = lambda: True
+        self.matters = matters
         """See ``Failure.matters``."""
-        self.after_step: Callable[[], None] = lambda: None
+        self.after_step = after_step
         """Called when the outcome of a step has been recorded."""
         self.succeeded_ns: int | None = None
         """The time of day of the latest success."""

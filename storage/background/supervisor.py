@@ -47,9 +47,17 @@ class Supervisor:
         """The jobs, in the order in which they were added."""
         return list(self._jobs.copy())
 
-    def add(self, policy: Policy, step: Step, name: str = "", waiting: Callable[[], int] = int) -> Job:
+    def add(
+        self,
+        policy: Policy,
+        step: Step,
+        name: str = "",
+        waiting: Callable[[], int] = int,
+        matters: Callable[[], bool] = lambda: True,
+        after_step: Callable[[], None] = lambda: None,
+    ) -> Job:
         """Return a new job, which takes no step by itself before ``Job.start``."""
-        job = Job(self, policy, step, name, waiting)
+        job = Job(self, policy, step, name, waiting, matters, after_step)
         self._jobs[job] = None
         return job
 

@@ -90,6 +90,10 @@ class IndexBuilder:
         write_lock: AbstractContextManager[Any],
         supervisor: Supervisor,
         rows_min: int = ONLINE_ROWS_MIN,
+        *,
+        memory: MemoryPool,
+        on_built: Callable[[], None],
+        on_rebuilt: Callable[[], None],
     ) -> None:
         self._store = store
         self._write_lock = write_lock
@@ -99,15 +103,15 @@ class IndexBuilder:
         """The unfinished builds. Guarded by ``_completed``."""
         self._failed: set[Job] = set()
         """Those of them that wait for a retry."""
-        self.memory: MemoryPool | None = None
+        self.memory = memory
         """Limits the number of graphs of one index that are built at once."""
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
         """Called with the element count after each build step. It may block to throttle the build."""
-        self.on_built: Callable[[], None] = lambda: None
+        self.on_built = on_built
         """Called when a build has made something that a checkpoint should store."""
-        self.on_rebuilt: Callable[[], None] = lambda: None
+        self.on_rebuilt = on_rebuilt
         """Called when the first use of an index has built a part that the latest checkpoint lacks."""
         reset_in_children(self)
 
@@ -205,8 +209,9 @@ class IndexBuilder:
                     self._failed.add(job)
                 self._completed.notify_all()
 
-        job = self._supervisor.add(policy, step, index.definition.name)
-        job.after_step, job.matters = after_step, _while_wanted(self, index)
+        job = self._supervisor.add(
+            policy, step, index.definition.name, matters=_while_wanted(self, index), after_step=after_step
+        )
         if not self._jobs:
             atexit.register(self.cancel, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
         self._jobs[job] = index
@@ -241,7 +246,7 @@ class IndexBuilder:
 
     def _add_extra_job(self, index: vector_index.VectorIndex) -> None:
         """Build another graph of an index at the same time, if there is a core and the memory for it."""
-        has_memory = self.memory is None or self.memory.free_bytes > (FREE_CORES.builds + 1) * GRAPH_BUILD_BYTES
+        has_memory = self.memory.free_bytes > (FREE_CORES.builds + 1) * GRAPH_BUILD_BYTES
         # Otherwise each retry of a failing build would add a job that fails too.
         is_failing = self._supervisor.failures.latest("vector_graph", index.definition.name) is not None
         if has_memory and not is_failing and FREE_CORES.count > 0:

@@ -15,7 +15,15 @@ class Gate:
     def __init__(self, engine: Engine) -> None:
         self.reached = threading.Event()
         self.opened = threading.Event()
-        builder = IndexBuilder(engine.store, engine.writer_lock, engine.supervisor, rows_min=100)
+        builder = IndexBuilder(
+            engine.store,
+            engine.writer_lock,
+            engine.supervisor,
+            rows_min=100,
+            memory=engine.memory,
+            on_built=lambda: None,
+            on_rebuilt=lambda: None,
+        )
         builder.pace = self._wait
         engine.store.builder = builder
 
