@@ -5,19 +5,22 @@ import os
 import signal
 import sys
 import threading
+import time
 import weakref
 from functools import partial
 from typing import get_args
 
 import pytest
+from freezegun import freeze_time
 
 import memoradb
 from memoradb.backup.api import Backup
 from memoradb.backup.follower import Follower
-from memoradb.core.clock import ManualClock
+from memoradb.core.clock import ManualClock, monotonic
 from memoradb.memory.operations.health import health
 from memoradb.memory.upgrading import clear_record
 from memoradb.storage.background.failures import Task
+from tests.waiting import PATIENCE_SECONDS
 
 TASKS = sorted(set(get_args(Task)) - {"clock"})
 NODES = 200
@@ -132,6 +135,24 @@ def test_an_unexpected_exception_is_reported_and_retried_until_the_job_recovers(
         job._step = step
         assert job.run_if_due()
         assert (job.failure, job.succeeded_ns) == (None, clock.now_ns())
+    check_whole(tmp_path)
+
+
+@pytest.mark.parametrize("tick", [False, True])
+def test_under_freezegun_every_job_finishes(tick, tmp_path):
+    with freeze_time("2024-05-06", tick=tick), busy_database(tmp_path) as db:
+        supervisor = db.storage.supervisor
+        jobs = [job_of(db, task) for task in TASKS]
+        supervisor.uses_threads = True
+        for job in jobs:
+            job.due_ns = None
+            job.start(0.01)  # so that this thread sets the time, and others wait for it
+        deadline = monotonic() + PATIENCE_SECONDS  # ``eventually`` would take the frozen time
+        while unfinished := [job.policy.task for job in jobs if job.succeeded_ns is None or job.is_stepping]:
+            assert monotonic() < deadline, unfinished
+            time.sleep(0.01)
+        db.execute("CALL db.awaitIndexes(60)")
+        assert {row[0] for row in db.execute("SHOW INDEXES YIELD state").rows} == {"ONLINE"}
     check_whole(tmp_path)
 
 
