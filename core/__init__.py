@@ -31,6 +31,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``
   makes Ctrl-C wait for a step that must not be stopped. ``builds`` outlive the reader that starts them.
   ``single_flight`` lets one thread do what several need. ``queueing`` serves waiting threads in order.
+  ``greenlets`` makes background work yield under gevent.
 - Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.
   ``caller`` says who runs it, and decides what they may do; ``spaces`` is what they may see.
 """

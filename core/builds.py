@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from .cancellation import CURRENT, before_wait, check_cancelled
+from .greenlets import Yielding, yield_in_checks
 
 DETACHED_ITEMS_MIN: Final = 50_000
 """The size from which a structure is built in a thread. Sorting fewer strings takes less than 0.2 seconds."""
@@ -31,9 +32,13 @@ def await_build(build: Callable[[], None]) -> None:
         del _running[build]
         done.set()
 
+    def run_in_thread() -> None:
+        yield_in_checks()
+        run()
+
     if found is mine:
         try:
-            threading.Thread(target=run, name="memoradb-rebuild", daemon=True).start()
+            threading.Thread(target=run_in_thread, name="memoradb-rebuild", daemon=True).start()
         except RuntimeError:  # no thread can be started
             run()
     while not done.wait(0.002):
@@ -47,7 +52,8 @@ def build_shared(build: Callable[[], None], items: int) -> None:
 
     The caller may join a build that has started earlier, and so must check that the result is recent enough.
     """
-    if items < DETACHED_ITEMS_MIN or CURRENT.get() is None:
+    token = CURRENT.get()
+    if items < DETACHED_ITEMS_MIN or token is None or type(token) is Yielding:
         build()
     else:
         await_build(build)

@@ -20,6 +20,9 @@ monotonic: Final[Callable[[], float]] = _private_time.monotonic
 monotonic_ns: Final[Callable[[], int]] = _private_time.monotonic_ns
 """The same clock in nanoseconds."""
 
+blocking_sleep: Final[Callable[[float], None]] = _private_time.sleep
+"""Like ``time.sleep``, but it never switches to another greenlet, which native code on the stack may not survive."""
+
 
 class Clock(Protocol):
     """A source of wall time and monotonic time."""

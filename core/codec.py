@@ -12,6 +12,7 @@ import sys
 from fastcrc import crc32
 
 from .errors import CorruptionError
+from .greenlets import Yielding
 
 if sys.version_info >= (3, 14):
     from compression import zstd
@@ -100,7 +101,9 @@ def compress_mapped(prefix: bytes, data: memoryview, level: int) -> memoryview:
     # Zstandard adds at most one part in 256, and a header. Pages that are not written take no memory.
     buffer = mmap.mmap(-1, len(prefix) + len(data) + len(data) // 256 + _BLOCK_BYTES)
     buffer.write(prefix)
+    yielding = Yielding()
     for start in range(0, len(data), _BLOCK_BYTES):
+        yielding.check()
         buffer.write(compressor.compress(data[start : start + _BLOCK_BYTES]))
     buffer.write(compressor.flush())
     return memoryview(buffer)[: buffer.tell()]

@@ -9,7 +9,6 @@ from __future__ import annotations
 import io
 import os
 import sys
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
@@ -21,6 +20,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from .clock import blocking_sleep
 from .columns import IntArray
 from .regions import allocate
 
@@ -120,7 +120,7 @@ class Usearch:
 def _let_others_run(done: int, total: int) -> bool:
     """Release the interpreter lock now and then. Otherwise a writer would wait 5 ms each time it needs it back."""
     if done % 2_048 == 1:
-        time.sleep(0.000_1)
+        blocking_sleep(0.000_1)  # pybind11 aborts the process if its calls do not end in order
     return True
 
 

@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import DatabaseClosed
 from memoradb.core.forks import reset_in_children
+from memoradb.core.greenlets import yield_in_checks
 from memoradb.core.heap import give_back_own_arena
 from memoradb.core.retry import service_pause_seconds
 
@@ -211,9 +212,11 @@ class Job:
             self._arrange()
 
     def _serve(self) -> None:
+        token = yield_in_checks()
         while self._await_step():
             self._run_taken(BaseException)  # an embedder may raise SystemExit or CancelledError
             give_back_own_arena()
+            token.check()
 
     def _await_step(self) -> bool:
         """Wait for a step that is due soon. If there is none, give up the thread and return False."""

@@ -17,10 +17,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from weakref import ref
 
-from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
-from memoradb.core.clock import SystemClock
+from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import Cancelled, SnapshotTooOld
 from memoradb.core.forks import reset_in_children
+from memoradb.core.greenlets import Yielding
 from memoradb.core.heap import give_back_freed_memory
 
 from ..background.job import Job, Policy, Step
@@ -67,16 +67,17 @@ _INDEX: Final = Policy("index", _RETRY_SECONDS)
 _GRAPH: Final = Policy("vector_graph", _RETRY_SECONDS)
 
 
-class _While(Cancellation):
+class _While(Yielding):
     """A token that cancels a build once it is no longer wanted, and reports the build's processor time."""
 
     def __init__(self, is_wanted: Callable[[], bool]) -> None:
-        super().__init__(SystemClock())
+        super().__init__()
         self._is_wanted = is_wanted
         self.report = FREE_CORES.reporter()
 
     def check(self) -> None:
         self.report()
+        super().check()
         if not self._is_wanted():
             raise Cancelled("The index was dropped, or the database is closing.")
 
