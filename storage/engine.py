@@ -240,12 +240,12 @@ class Engine:
                 retention,
                 checkpointed,
                 members=members,
+                cipher=self.cipher,
+                memory=self.memory,
+                on_expired=self.history.expire,
             )
-            self.checkpointer.cipher = self.cipher
-            self.checkpointer.memory = self.memory
             self.reclaimer.make_pass = self.checkpointer.reclaim
             assert self.space is not None
-            self.checkpointer.on_expired = self.history.expire
             self.space.on_low = self.checkpointer.sweep_soon
             self.space.unsaved_bytes = self.checkpointer.unsaved_bytes
             self.space.on_long_tail = self.checkpointer.checkpoint_soon

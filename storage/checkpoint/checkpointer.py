@@ -21,7 +21,6 @@ memory, and such a file stays until a later checkpoint.
 
 from __future__ import annotations
 
-import math
 import threading
 import time
 from collections.abc import Callable, Generator
@@ -159,6 +158,10 @@ class Checkpointer:
         checkpointed: int | None = None,
         pause: Callable[[float], None] = time.sleep,
         members: Callable[[], str] = str,
+        *,
+        cipher: Cipher | None,
+        memory: MemoryPool,
+        on_expired: Callable[[int, int], None],
     ) -> None:
         """Create a checkpointer without starting its jobs.
 
@@ -175,15 +178,15 @@ class Checkpointer:
             checkpointed: position of the latest checkpoint, or None if there is none.
             pause: sleeps for a number of seconds.
             members: returns the replication group's membership, to store in the manifest.
+            cipher: encrypts the files.
+            memory: limits the rebuilt columns, which are in memory until they are written.
+            on_expired: hides what has expired of a history with a duration; see ``History.expire``.
         """
-        self.cipher: Cipher | None = None
-        """Encrypts the files."""
-        self.memory: MemoryPool | None = None
-        """Limits the rebuilt columns, which are in memory until they are written."""
+        self.cipher = cipher
+        self.memory = memory
         self.format: Callable[[], int] = lambda: FORMAT
         """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
-        self.on_expired: Callable[[int, int], None] = lambda checkpointed, overdue_us: None
-        """Hides what has expired of a history with a duration; see ``History.expire``."""
+        self.on_expired = on_expired
         self._pause = pause
         self._members = members
         self._store = store
@@ -504,7 +507,7 @@ class Checkpointer:
         return latest
 
     def _budget(self, borrows: bool, changed_bytes: int, rest: Callable[[], None]) -> Budget:
-        memory_bytes = math.inf if self.memory is None else max(self.memory.free_bytes, COPIED_BYTES)
+        memory_bytes = max(self.memory.free_bytes, COPIED_BYTES)
         return Budget(spare_bytes(self._vfs, self._path, borrows) - changed_bytes, memory_bytes, rest)
 
     def _checkpoint(self, check: Callable[[], None], is_forced: bool, borrows: bool, budget: Budget) -> Manifest | None:
