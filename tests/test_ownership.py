@@ -9,7 +9,6 @@ import re
 from collections.abc import Iterator
 from contextlib import nullcontext
 from copy import deepcopy
-from unittest.mock import patch
 
 import networkx
 import numpy as np
@@ -26,13 +25,12 @@ from memoradb.memory.embed import hashed
 from memoradb.memory.embed.questions import Questions
 from memoradb.memory.embed.scale import cosines_of
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memory.operation import Operation
-from memoradb.memql.options import Options
 from memoradb.result import Result
 from memoradb.storage.history import memory_records
-from tests.docs.doc_memory import EXAMPLES
 from tests.docs.doc_runner import steady_database
-from tests.ports import free_port
+from tests.memory_calls import ask_from_a_phone, memory_calls
+
+__all__ = ["memory_calls"]  # a fixture
 
 pytestmark = pytest.mark.gate
 
@@ -242,30 +240,6 @@ def test_editing_arguments_and_answers_changes_neither_the_state_nor_a_later_ans
     untouched = list(transcript(mode, lambda _: None))
     for found, expected in zip(transcript(mode, edit), untouched, strict=True):
         assert found == expected
-
-
-def ask_from_a_phone(db):
-    """Record a question, which some of the manual's examples look for."""
-    db.execute("CALL memory.recall('tea')", options=Options(origin=memoradb.Origin("Phone")))
-
-
-@pytest.fixture(scope="module")
-def memory_calls():
-    """The operations and inputs of the manual's examples, with the ids that a steady database gives."""
-    calls, checked = [], Operation.checked
-    examples = EXAMPLES | {"undoSpan": "CALL memory.undoSpan(datetime() - duration('P1D'))"}
-    examples["model"] = f"CALL memory.model('unused', {{endpoint: 'http://127.0.0.1:{free_port()}', requests: 0}})"
-
-    def record(operation, given):
-        calls.append((operation, deepcopy(given)))
-        return checked(operation, given)
-
-    with steady_database() as db:
-        ask_from_a_phone(db)
-        with patch.object(Operation, "checked", record):
-            for name in sorted(OPERATIONS, key=lambda name: name == "undoSpan"):  # last, since it undoes the others
-                db.execute(examples[name])
-    return calls
 
 
 def test_no_memory_operation_shares_its_inputs_or_its_answer(memory_calls):

@@ -23,8 +23,10 @@ from memoradb.memory.memory import OPERATIONS
 from memoradb.remote.tables import Tables
 from memoradb.sync.api import Sync
 from tests.docs.doc_runner import steady_database
-from tests.test_ownership import ask_from_a_phone, memory_calls  # noqa: F401
-from tests.test_python_values import EVERY_KIND, EXPRESSIONS, GRAPH
+from tests.kinds_of_values import EVERY_KIND, EXPRESSIONS, GRAPH
+from tests.memory_calls import ask_from_a_phone, memory_calls
+
+__all__ = ["memory_calls"]  # a fixture
 
 PUBLIC = {name: getattr(memoradb, name) for name in dir(memoradb) if name[0].isupper()}
 HANDLES = (memoradb.Database, memoradb.Transaction, memoradb.Backup, memoradb.Memory, Sync, Tables)
@@ -97,7 +99,7 @@ def returned_classes():
 
 
 @pytest.fixture(scope="module")
-def samples(memory_calls, tmp_path_factory):  # noqa: F811
+def samples(memory_calls, tmp_path_factory):
     """A value of each class, from real calls."""
     folder = tmp_path_factory.mktemp("samples")
     found = {}

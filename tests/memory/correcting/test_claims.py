@@ -3,39 +3,15 @@
 import pytest
 
 import memoradb
-from memoradb.core.caller import Caller
 from memoradb.memory.correcting import corrector as corrections
 from memoradb.memory.writing.lines import without_own_text
-from memoradb.memql.options import Options
-
-MODEL = Options(caller=Caller(is_model=True))
-CLAIM, QUESTION = "The staging database listens on port {}", "Which port does the staging database listen on?"
-SAID = f"{CLAIM.format(5544)}, and Priya has the keys."
+from tests.memory.correcting.claims import CLAIM, MODEL, QUESTION, SAID, corrected, lines, remind, say
 
 
 @pytest.fixture
 def db():
     with memoradb.open() as database:
         yield database
-
-
-def say(db, text, **fields):
-    return db.memory.store(text, speaker="Bo", session="chat", **fields).id
-
-
-def remind(db, prompt=QUESTION, **setting):
-    call = "CALL memory.remind($prompt, $setting) YIELD text"
-    return db.execute(call, {"prompt": prompt, "setting": setting}, options=MODEL).value()
-
-
-def lines(text):
-    return text.partition("overrule the above")[2].splitlines()[1:]
-
-
-def corrected(db, old=5544, new=6655, **fields):
-    id = db.memory.store(CLAIM.format(old), **fields).id
-    db.memory.update(id, CLAIM.format(new))
-    return id
 
 
 def test_ten_corrections_give_one_line_with_the_present_state(db):

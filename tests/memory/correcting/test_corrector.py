@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.memory.model.reach import Extent, Reach
-from tests.memory.correcting.test_claims import CLAIM, QUESTION, SAID, corrected, lines, remind, say
+from tests.memory.correcting.claims import CLAIM, QUESTION, SAID, corrected, lines, remind, say
 
 SHOP = "example.org/shop"
 PLACES = {

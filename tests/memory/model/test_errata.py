@@ -12,7 +12,7 @@ from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
 from memoradb.memory.model.former import secret_of
 from tests.cli.command import memoradb as command
-from tests.memory.correcting.test_claims import CLAIM, QUESTION, SAID, corrected, lines, remind, say
+from tests.memory.correcting.claims import CLAIM, QUESTION, SAID, corrected, lines, remind, say
 from tests.memory.life.computer import QUERY
 from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store, settle
