@@ -6,10 +6,7 @@ import textwrap
 from collections.abc import Iterator, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
-import msgspec
-
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
 
 from .call import Call
 from .fields import to_value
@@ -18,12 +15,11 @@ from .graph.projects import meant_project, names_under_other_homes, present_name
 from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
 from .local_time import bound, local
-from .model.fields import Use, completed, named
+from .model.fields import Use, named
 from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
 from .model.withdrawals import REPEATS
-from .operation import StaleMark
-from .operation_result import OperationResult
+from .outputs import Remembered
 from .schema import CURRENT, Grade, MemoryType, Status
 
 
@@ -57,40 +53,6 @@ CONDITIONS: Final = {
 """The MemQL predicate on ``m`` for each filter."""
 
 
-@completed(Use.SHOW)
-class Remembered(OperationResult, msgspec.Struct):
-    """A memory as returned by ``get``, ``recent`` and ``concepts``."""
-
-    id: Annotated[str, "The memory's id."]
-    content: Annotated[str, "The memory's text."]
-    type: Annotated[str, "The type of memory."]
-    at: Annotated[DateTime | None, "When it was said."] = None
-    speaker: Annotated[str | None, "Who said it."] = None
-    role: Annotated[str | None, "Whether a person or an assistant said it."] = None
-    session: Annotated[str | None, "The conversation it belongs to."] = None
-    space: Annotated[str | None, "The space it belongs to."] = None
-    about: Annotated[list[str], "The people, things and topics it is about."] = []
-    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
-    importance: Annotated[int, "Importance, from 1 to 5."] = 3
-    confidence: Annotated[int, "Certainty, from 1 to 5."] = 3
-    source: Annotated[str | None, "The origin: how it came to be known."] = None
-    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
-    subject: Annotated[str | None, "The subject of a fact."] = None
-    predicate: Annotated[str | None, "The predicate of a fact."] = None
-    object: Annotated[str | None, "The value of a fact."] = None
-    valid_from: Annotated[DateTime | None, "When it became true."] = None
-    valid_to: Annotated[DateTime | None, "When it stopped being true."] = None
-    version: Annotated[int, "The value for `expected` of `update`."] = 1
-    project: Annotated[str | None, "The project it belongs to."] = None
-    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
-    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
-    pinned: Annotated[bool, "Whether it is included in every context."] = False
-    cues: Annotated[str | None, "Further words by which it is found."] = None
-    personal: Annotated[bool, "Whether it is private, as health is."] = False
-    repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
-    stale: StaleMark = None
-
-
 _OWN: Final = named(Use.SHOW)
 SHOWN: Final = f"""\
 RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
@@ -98,11 +60,6 @@ RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subse
   [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about,
   head([(m)-[:{REPEATS}]->(other) | other.id]) AS repeats"""
 """The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
-
-
-def session_in(name: str, space: str | None) -> str:
-    """Return the id of a chat's session, which no other space shares. Filters take this or the plain name."""
-    return f"{name} in {space}" if space else name
 
 
 def spaces_of(call: Call, selection: Mapping[str, Any]) -> list[str]:

@@ -18,7 +18,8 @@ from memoradb.exchange.capturing import Capture, worth_keeping
 from memoradb.exchange.transcripts import Turn, read_turns
 from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.ranking.hits import Found, find
+from memoradb.memory.outputs import Found
+from memoradb.memory.ranking.hits import find
 from memoradb.memory.ranking.turns import ACKNOWLEDGEMENT_MAX
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure

@@ -26,7 +26,7 @@ from bench.memory.vectors import CachedModel, await_vectors
 from bench.parts import read_from_clone
 from bench.report import Row
 from memoradb.memory.memory import Memory
-from memoradb.memory.ranking.hits import Found
+from memoradb.memory.outputs import Found
 from memoradb.storage.text.tokens import fold, tokens
 
 from .data.changes import pairs

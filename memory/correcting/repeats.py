@@ -20,11 +20,11 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
+from ..model.conversation import session_in
 from ..model.errata import ERRATA, errata_at
 from ..model.reach import names_of, project_names, reach_at
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selecting.corpus import Corpus
-from ..selection import session_in
 from ..text.secrets import without_marks
 from .claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in, terms_in
 from .corrector import short_terms, slot_of

@@ -10,8 +10,8 @@ from ..call import Call
 from ..graph.names import key_of
 from ..graph.projects import names_under_other_homes, present_name
 from ..graph.separating import log_id
+from ..model.conversation import session_in
 from ..model.visibility import no_memory
-from ..selection import session_in
 from .past import Node, Past
 
 

@@ -9,8 +9,8 @@ from ..activity.waiting_prompts import WaitingPrompt, waiting_prompts
 from ..call import Call
 from ..graph.checksums import running_mark
 from ..graph.erased import Mark, session_times
+from ..model.conversation import session_in
 from ..schema import CAPTURED
-from ..selection import session_in
 from .choosing import QUOTE_MIN, SELECTED, Choice
 from .selecting import Conditions
 

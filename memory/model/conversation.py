@@ -205,3 +205,8 @@ class Dialogue(Struct):
             return None
         self.kind = self.kind or Kind.CHAT
         return self._prompt
+
+
+def session_in(name: str, space: str | None) -> str:
+    """Return the id of a chat's session, which no other space shares. Filters take this or the plain name."""
+    return f"{name} in {space}" if space else name

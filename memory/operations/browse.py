@@ -10,8 +10,9 @@ from memoradb.core.values import Element
 from ..call import Call
 from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Skip, operation
+from ..outputs import Remembered
 from ..search.traversal import Connection, connections, named_nodes
-from ..selection import SHOWN, Remembered, Selection, conditions, shown
+from ..selection import SHOWN, Selection, conditions, shown
 
 SAMPLE: Final = 256
 SAMPLED_MIN: Final = 30_000

@@ -18,9 +18,10 @@ from ..model.former import FORMER
 from ..model.visibility import no_memory
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
+from ..outputs import Remembered
 from ..schema import BOOKKEEPING, IS_MEMORY
 from ..search.similar import similar_to
-from ..selection import SHOWN, Remembered, shown
+from ..selection import SHOWN, shown
 from ..storing.rejection import KEYS
 from ..upgrading import TOOL, is_upgrade
 from .listing import EXCERPT, LISTED, Listed, listed, with_values

@@ -15,6 +15,7 @@ from ..fields import Choice, to_value
 from ..graph.projects import names_under_other_homes, present_name
 from ..inputs import Moment
 from ..local_time import bound
+from ..model.conversation import session_in
 from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading, own_text
 from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, StaleMark, operation
@@ -22,7 +23,6 @@ from ..operation_result import OperationResult
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
 from ..search.traversal import named_nodes
 from ..search.typed_words import searches_for
-from ..selection import session_in
 
 EXCERPT: Final = 300
 """Leading characters of a memory that lists show, after its headings."""

@@ -6,18 +6,8 @@ from typing import Annotated, Any
 
 from ..call import Call
 from ..graph.spaces import written
-from ..operation import Written, operation
-from ..text.secrets import Masked
-
-
-class Added(Written):
-    """The result of ``add``."""
-
-    ids: Annotated[list[str], "Ids of the new memories."]
-    known: Annotated[int, "Number of messages that were stored or forgotten before."]
-    session: Annotated[str, "The session's full name, which includes the space."]
-    masked: Masked = None
-    too_old: Annotated[int | None, "Number of messages that a rule of retention kept out."] = None
+from ..operation import operation
+from ..outputs import Added
 
 
 def _plain(messages: Any) -> list[dict[str, Any]]:

@@ -12,9 +12,9 @@ from ..activity.question_log import Period
 from ..call import Call
 from ..graph.spaces import written
 from ..inputs import Moment
+from ..model.conversation import session_in
 from ..operation import operation
 from ..reminding import CAPTURED
-from ..selection import session_in
 from ..storing.keeping_out import forgotten_since, hide_messages, set_state, state_of
 
 SLACK_US: Final = 2_000_000

@@ -14,7 +14,8 @@ from ..ids import time_of_id
 from ..model.lists import has_lists
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
-from ..ranking.hits import Context, Found, Quote, find
+from ..outputs import Context, Found, Quote
+from ..ranking.hits import find
 from ..ranking.stages import recall_stages
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to

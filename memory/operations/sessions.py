@@ -16,9 +16,9 @@ from ..editing.changes import forget_all
 from ..graph.spaces import is_limited, written
 from ..local_time import bound
 from ..model.changing import Edit
+from ..model.conversation import session_in
 from ..operation import Range, Skip, Written, operation
 from ..operation_result import OperationResult
-from ..selection import session_in
 from .questions import Mentioned, mentioned
 
 _LATEST: Final = DateTime(3_000_000, 0, 0)

@@ -12,10 +12,9 @@ from ..activity.question_log import Period
 from ..call import Call
 from ..graph.spaces import written
 from ..inputs import Item, Moment
-from ..model.conversation import Storing
+from ..model.conversation import Storing, session_in
 from ..operation import operation
 from ..schema import CAPTURED
-from ..selection import session_in
 from ..storing.keeping_out import hide_turn, is_private_since, latest_turns, set_state, state_of
 from ..storing.turns import link_retracted, link_stored, withhold_stored, withhold_stored_between
 from .off_record import LeftOut

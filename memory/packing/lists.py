@@ -21,8 +21,9 @@ from ..model.headings import own_text
 from ..model.lists import ListId, has_lists, positions_in
 from ..model.status import status_then
 from ..model.visibility import are_admitted
+from ..outputs import Found, Section
 from ..provenance.derivation import read
-from ..ranking.hits import Found, Section, whole
+from ..ranking.hits import whole
 from ..ranking.later import marked_if_outdated
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus

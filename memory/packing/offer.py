@@ -15,7 +15,7 @@ from ..activity.conversations import Conversation
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Checked, Correction, Corrector
 from ..model.headings import own_text
-from ..ranking.hits import Found
+from ..outputs import Found
 from ..selecting.corpus import Corpus
 from ..selecting.workspace import Workspace
 from ..text.secrets import safe_to_quote

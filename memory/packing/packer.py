@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from math import inf
 
-from ..ranking.hits import Found
+from ..outputs import Found
 from ..writing.lines import Entry, Excerpt, Form, Line, day_of, laid_out, longest_form, size_bytes
 from .footer import Footer
 from .parts import cut_to_fit

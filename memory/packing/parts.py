@@ -16,8 +16,8 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..model.conversation import Part
 from ..model.typed import is_typed, without_context
+from ..outputs import Found
 from ..provenance.derivation import read, slots_of
-from ..ranking.hits import Found
 from ..selecting.messages import Messages
 from ..writing.excerpts import around, shortened
 from ..writing.lines import CUT, PARTIAL, Line, Place

@@ -20,7 +20,8 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..model.access import Audience
 from ..model.headings import SEPARATOR
-from ..ranking.hits import Found, Section, SectionItem, shown
+from ..outputs import Found, Section, SectionItem
+from ..ranking.hits import shown
 from ..ranking.question import QUESTION_MAX, written
 from ..ranking.top import Hit
 from ..schema import CURRENT

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-import msgspec
 from msgspec.structs import replace
 
 from memoradb.core.pieces import checked
@@ -19,102 +18,15 @@ from ..graph.spaces import IN_SPACES
 from ..local_time import is_announced, local, referred
 from ..model.access import Audience
 from ..model.deleted import LATER_DELETED
-from ..model.fields import Use, completed, named
+from ..model.fields import Use, named
 from ..model.headings import heading_of, is_note
 from ..model.reach import REACH, applies, name_under_this_home, reach_at
 from ..model.status import has_status
-from ..operation import StaleMark
-from ..operation_result import OperationResult
+from ..outputs import Found, Quote
 
 if TYPE_CHECKING:
     from ..selecting.corpus import Passage
     from .top import Hit
-
-
-class Quote(OperationResult, msgspec.Struct):
-    """A message next to a recalled one."""
-
-    id: Annotated[str, "The message's id."]
-    content: Annotated[str, "Its text, or a passage of a long one."]
-    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
-
-
-class SectionItem(OperationResult, msgspec.Struct):
-    """A memory in a section of a note."""
-
-    id: Annotated[str, "The memory's id."]
-    content: Annotated[str, "Its text, without the heading path."]
-    number: Annotated[int, "Its place in the section, from 1."]
-    heading: Annotated[str | None, "The heading that begins here."] = None
-    trust: Annotated[int | None, "Its trust, unless that is the result's."] = None
-    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes it outdated."] = None
-    stale: StaleMark = None
-
-
-class Section(OperationResult, msgspec.Struct):
-    """A list or section of a note."""
-
-    heading: Annotated[str, "Its heading path."]
-    items: Annotated[list[SectionItem], "Its items, in the note's order."]
-    left_out: Annotated[int, "Number of items that are not given. Recall an item's `id` to read on from it."]
-
-
-@completed(Use.RECALL)
-class Found(OperationResult, msgspec.Struct):
-    """A recalled memory, represented by its best passage."""
-
-    id: Annotated[str, "The memory's id."]
-    content: Annotated[str, "The memory's text, or the matching passage of a long one."]
-    score: Annotated[float, "Relevance; comparable only among the results of one question."]
-    fit: Annotated[float, "How well the store covers the question, 0 to 1. Below 0.3, probably nothing is known."]
-    why: Annotated[str, "Why the memory matched."]
-    parts: Annotated[dict[str, float], "The components of the score."]
-    type: Annotated[str, "The type of memory."]
-    at: Annotated[DateTime | None, "When it was said."] = None
-    speaker: Annotated[str | None, "Who said it."] = None
-    session: Annotated[str | None, "The conversation it belongs to."] = None
-    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
-    source: Annotated[str | None, "The origin: how it came to be known."] = None
-    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
-    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
-    project: Annotated[str | None, "The project it belongs to; none if it applies to all projects."] = None
-    match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
-    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
-    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
-    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
-    space: Annotated[str | None, "Its space, unless that is the default one."] = None
-    database: Annotated[str | None, "Its database, if several were searched."] = None
-    in_reply_to: Annotated[Quote | None, "In a chat with an assistant, the prompt that it answers."] = None
-    reply: Annotated[Quote | None, "In such a chat, what the other side said next."] = None
-    cues: Annotated[str | None, "Further words by which it is found."] = None
-    followed_by: Annotated[
-        str | None, "Id of a later memory that may be on the same subject, and is put beside it."
-    ] = None
-    heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
-    section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
-    valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
-    follow_up: Annotated[Quote | None, "For a prompt, the user's answer to the `reply`."] = None
-    repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
-    successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
-    corrected: Annotated[str | None, "The day of its last correction, or else of the one in `successor`."] = None
-    stale: StaleMark = None
-    times: Annotated[int, "How often this text was said. Only for a model are equal messages one result."] = 1
-    days: Annotated[list[str], "The days of those messages, or of many the first and the last, with a slash."] = []
-    ended_on: Annotated[str | None, "If changes were asked for, the day on which it was replaced or removed."] = None
-    later_deleted: Annotated[
-        str | None, "The day of later words that may have updated it, and that a rule of retention has deleted."
-    ] = None
-
-
-class Context(OperationResult, msgspec.Struct):
-    """The result of ``context``: a text for a model's prompt."""
-
-    text: Annotated[str, "The assembled text; empty if nothing is known."]
-    ids: Annotated[list[str], "Ids of the included memories."]
-    words: Annotated[int, "Length of the text in words."]
-    left_out: Annotated[int, "Number of matching memories that did not fit the budget."]
-    fit: Annotated[float, "How well the store covers the task, from 0 to 1."]
-    missing: Annotated[int, "About how many of those match as well as the given ones. The text then says so."] = 0
 
 
 STANDARD_HITS: Final = 10

@@ -18,11 +18,11 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Corrector
+from ..outputs import Found
 from ..provenance.derivation import read, slots_of
 from ..schema import CURRENT, KNOWN_FIT
 from ..selecting.corpus import Corpus, Passage, sessions_of
 from ..selecting.filters import Filter, passing
-from .hits import Found
 from .successors import Successor, Successors
 from .top import Hit
 

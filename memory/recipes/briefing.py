@@ -15,11 +15,11 @@ from memoradb.core.printable import printable
 
 from ..local_time import local
 from ..model.visibility import count_hidden
+from ..outputs import Found
 from ..packing.lists import Lists
 from ..packing.offer import Offer, Reason
 from ..packing.parts import in_turns
 from ..packing.recipe import Recipe, Step, leaving, share, share_of_rest
-from ..ranking.hits import Found
 from ..reminding.actions import is_strict
 from ..reminding.earlier import EarlierThreads
 from ..reminding.standing import Part, Standing

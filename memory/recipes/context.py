@@ -20,13 +20,14 @@ from ..conflicts.outlines import glance_at
 from ..correcting.corrector import Corrector
 from ..graph.projects import names_at, present_name, present_names
 from ..model.typed import QUESTION_MARKS
+from ..outputs import Context, Found
 from ..packing.footer import Footer
 from ..packing.lists import Lists
 from ..packing.packer import Packer
 from ..packing.parts import LINE_BYTES_MAX, Drafts, in_turns, lines_of
 from ..packing.recipe import Recipe, Step, at_most, leaving, share, share_of_rest
 from ..packing.sections import Budget, Sections
-from ..ranking.hits import Context, Found, pinned, shown
+from ..ranking.hits import pinned, shown
 from ..ranking.listing import listed_types
 from ..ranking.missing import Missing
 from ..ranking.ranking import Recalled

@@ -9,11 +9,11 @@ from itertools import islice
 from operator import attrgetter
 from typing import Final
 
+from ..outputs import Found
 from ..packing.offer import TEXT_BYTES_MAX, Offer, Reason, masked
 from ..packing.parts import LINE_BYTES_MAX
 from ..packing.recipe import Recipe, Step, at_most, leaving
 from ..packing.sections import Budget, Sections, line_bytes
-from ..ranking.hits import Found
 from ..ranking.later import marked_if_outdated
 from ..reminding.asking import ask_for_rule
 from ..reminding.commits import current_commits

@@ -24,9 +24,10 @@ from ..call import Call
 from ..memo import memoized
 from ..model.cues import each_cue
 from ..model.status import has_status
+from ..outputs import Found
 from ..packing.offer import Offer, Reason
 from ..ranking.cues import cues_of
-from ..ranking.hits import HIT, Found, places_of, whole
+from ..ranking.hits import HIT, places_of, whole
 from ..ranking.later import overruling
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter

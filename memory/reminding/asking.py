@@ -21,9 +21,9 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..local_time import local
 from ..model.typed import PASTED, typed
+from ..outputs import Found
 from ..packing.offer import Offer
 from ..ranking.cues import cues_of
-from ..ranking.hits import Found
 from ..text.secrets import without_secrets
 from ..threads.recurring import Recurrence, Recurrences
 from ..writing.excerpts import around

@@ -28,10 +28,11 @@ from ..correcting.corrector import latest, slot_of
 from ..model.access import Audience
 from ..model.changing import version_of
 from ..model.status import status_then
+from ..outputs import Found
 from ..packing.offer import Offer, Reason, masked, shown
 from ..provenance.derivation import read, slots_of
 from ..provenance.stale_index import StaleIndex
-from ..ranking.hits import Found, whole
+from ..ranking.hits import whole
 from ..schema import CURRENT
 from ..selecting.corpus import sessions_of
 from ..selecting.gate import Gate

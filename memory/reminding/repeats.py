@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from memoradb.storage.text.analyzer import analyzer
 
 from ..memo import memoized
-from ..ranking.hits import Found
+from ..outputs import Found
 from ..text.everyday import COMMON_TERMS
 from ..text.secrets import without_marks
 

@@ -23,10 +23,11 @@ from ..graph.names import USER, speaker_of
 from ..model.access import Audience
 from ..model.deleted import CITED_PROMPT
 from ..model.restrictions import have
+from ..outputs import Found
 from ..packing.offer import Offer
 from ..provenance.derivation import slots_of
 from ..ranking.fading import FADED, strengths
-from ..ranking.hits import Found, whole
+from ..ranking.hits import whole
 from ..ranking.later import marked_if_outdated, outdated
 from ..ranking.times import Calendar
 from ..schema import MEDIUM

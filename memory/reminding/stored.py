@@ -20,10 +20,11 @@ from ..correcting.corrector import slot_of
 from ..local_time import local
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
+from ..outputs import Found
 from ..packing.offer import Offer
 from ..ranking.baseline import Searched
 from ..ranking.equal_texts import EqualTexts
-from ..ranking.hits import Found, shown
+from ..ranking.hits import shown
 from ..ranking.later import BEYOND, later_first
 from ..ranking.missing import Missing
 from ..ranking.question import Question, understand

@@ -17,6 +17,7 @@ from ..call import Call
 from ..graph.retention import TrustedTime
 from ..graph.separating import log_id
 from ..model.access import Audience, Restriction
+from ..model.conversation import session_in
 from ..model.deleted import CITED_PROMPT, COUNT, DELETED_SOURCES, DENIED, FROM_ARCHIVE, LATER_DELETED
 from ..model.lineage import RUNS, surroundings
 from ..model.pieces import appended
@@ -25,7 +26,6 @@ from ..model.statements import last_statements
 from ..provenance.derivation import read
 from ..schema import RESTS_ON, level_of
 from ..selecting.gate import Gate
-from ..selection import session_in
 from .choosing import Choice
 
 _NODE: Final = Element.NODE

@@ -25,8 +25,8 @@ from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.projects import present_names
 from ..model.conversation import Kind
+from ..outputs import Found
 from ..provenance.derivation import read, slots_of
-from ..ranking.hits import Found
 from ..text.secrets import without_secrets
 
 HISTORIES_MAX: Final = 8

@@ -11,8 +11,8 @@ from msgspec.structs import asdict, force_setattr
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Correction, Corrector, slot_of
 from ..model.changed import may_need_corrections
+from ..outputs import Found, Quote, SectionItem
 from ..provenance.stale_index import StaleIndex
-from ..ranking.hits import Found, Quote, SectionItem
 from ..writing.footnotes import STALE, changed_text, line_of, with_corrections
 
 LEFT_OUT: Final = "[left out: it has text that was taken back]"

@@ -14,7 +14,8 @@ from ..call import Call
 from ..model.access import Audience
 from ..model.status import status_of
 from ..model.visibility import no_memory, taken_back
-from ..ranking.hits import HIT, Found, places_of, whole
+from ..outputs import Found
+from ..ranking.hits import HIT, places_of, whole
 from ..schema import IS_MEMORY
 
 EARLIER, LATER = "earlier in its thread", "later in its thread"

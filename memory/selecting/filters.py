@@ -18,10 +18,10 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..graph.metadata import wanted
+from ..model.conversation import session_in
 from ..model.status import would_lapse
 from ..provenance.staleness import on_side
 from ..schema import CURRENT, MEDIUM
-from ..selection import session_in
 from .corpus import Corpus, sessions_of
 
 Filter: TypeAlias = Callable[[IntArray], BoolArray]

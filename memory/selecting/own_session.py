@@ -17,9 +17,9 @@ from memoradb.storage.view import Element
 from ..activity.conversations import Conversations
 from ..call import Call
 from ..ids import time_of_id
+from ..model.conversation import session_in
 from ..provenance.staleness import on_side
 from ..schema import CAPTURED
-from ..selection import session_in
 from .corpus import Corpus, sessions_of
 from .filters import Filter
 

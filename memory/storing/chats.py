@@ -25,9 +25,9 @@ from ..graph.projects import placed
 from ..graph.retention import too_old
 from ..graph.separating import log_id
 from ..local_time import moment_of
-from ..operations.messages import Added
+from ..model.conversation import session_in
+from ..outputs import Added
 from ..schema import possible_values
-from ..selection import session_in
 from ..text.chat_messages import Said
 from ..text.redacting import HIDDEN, Redaction, has_private, without_private
 from ..text.secrets import for_key, stored_forms

@@ -16,9 +16,10 @@ from ..correcting.corrector import slot_of
 from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
+from ..outputs import Found
 from ..ranking.baseline import Searched
 from ..ranking.fit import Nearness
-from ..ranking.hits import Found, shown
+from ..ranking.hits import shown
 from ..ranking.meaning import Meaning
 from ..schema import CLEAR_FIT
 from ..selecting.turns import Turns

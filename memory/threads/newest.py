@@ -10,9 +10,10 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element
 
 from ..graph.separating import log_id
-from ..ranking.hits import Found, whole
+from ..model.conversation import session_in
+from ..outputs import Found
+from ..ranking.hits import whole
 from ..selecting.turns import Turns
-from ..selection import session_in
 
 _LOG: Final = "MATCH (l:MessageLog {id: $id}) RETURN true LIMIT 1"
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from memoradb.core.attributes import cached_property
 
 from ..model.typed import PASTED, statements
-from ..ranking.hits import Found
+from ..outputs import Found
 from ..ranking.small_talk import content_terms
 from ..text.patterns import objects
 from ..text.secrets import safe_to_quote

@@ -24,7 +24,8 @@ from ..model.conversation import Part
 from ..model.deleted import COUNT
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import is_question, typed, without_context
-from ..ranking.hits import Found, shown
+from ..outputs import Found
+from ..ranking.hits import shown
 from ..ranking.small_talk import SHORT_MAX, amounts_said
 from ..ranking.top import Hit
 from ..schema import CURRENT

@@ -27,7 +27,7 @@ from memoradb.storage.text.tokens import tokens
 from ..conflicts.updates import statement_of
 from ..memo import memoized
 from ..model.typed import PASTED, SENTENCE_END, is_question, typed
-from ..ranking.hits import Found
+from ..outputs import Found
 from .matching import TERMS_MAX, best_first
 from .reading import COMPARED_CHARACTERS, Reader, Turn
 

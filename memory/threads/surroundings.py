@@ -12,7 +12,8 @@ from memoradb.storage.view import Direction
 from ..call import Call
 from ..model.access import Audience
 from ..model.conversation import Kind
-from ..ranking.hits import Found, whole
+from ..outputs import Found
+from ..ranking.hits import whole
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus
 from ..selecting.filters import have_lapsed

@@ -1,5 +1,6 @@
 """Memories from and for other stores.
 
+- ``declarations`` has the inputs and results of their operations.
 - ``importing`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - ``held`` finds the memories of an import's items, and ``rereading`` makes them follow corrected options.
 - ``note_sessions`` keeps notes of one name apart, and ``kinds`` records whether they are notes or clippings.

@@ -14,8 +14,8 @@ from ..call import Call
 from ..graph.membership import LABEL, entries_of, entry_of, is_removed, source_in
 from ..graph.spaces import written
 from ..model.changing import Edit
-from ..operations.transfer import Imported, Match, Origin
 from ..schema import CURRENT
+from .declarations import Imported, Match, Origin
 from .held import Key, held_under
 from .sources import records, states
 

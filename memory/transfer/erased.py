@@ -17,8 +17,8 @@ from ..graph.checksums import line_mark
 from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, named_source, source_of
 from ..graph.membership import entries_of, entry_of
 from ..model.conversation import Kind
-from ..operations.transfer import Origin
 from .assistant_homes import Homes
+from .declarations import Origin
 from .held import Held, held_under, key_of
 from .rereading import earlier_form
 

@@ -9,8 +9,8 @@ from ..call import Call
 from ..graph.checksums import TURN_NS_MAX, was_running
 from ..graph.erased import Erased, Identity, by_id, session_times
 from ..ids import first_id_at
+from ..model.conversation import session_in
 from ..schema import CAPTURED
-from ..selection import session_in
 
 
 def find_erased_turns(call: Call, session: str, turns: Sequence[Any], space: str) -> list[int]:

@@ -30,11 +30,11 @@ from ..graph.spaces import around, stored, written
 from ..inputs import Item
 from ..model.changing import Edit
 from ..model.conversation import Kind
-from ..operations.transfer import Adopted, Imported, Origin
 from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
 from ..storing.own_text import as_spoken, spoken_part
 from ..text.normalising import fold
+from .declarations import Adopted, Imported, Origin
 from .enlisting import add_entries, bring_back, record_source
 from .erased import file_of, leave_out_erased
 from .held import Held, Key, held_under, key_of

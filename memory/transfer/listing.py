@@ -12,8 +12,8 @@ from ..call import Call
 from ..graph.erased import PLACEHOLDER
 from ..graph.membership import entry_of, short_id
 from ..model.lists import ListId, positions_in
-from ..operations.transfer import ItemList, Origin
 from ..text.secrets import without_secrets
+from .declarations import ItemList, Origin
 
 _MEMORIES: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE coalesce(m.space, '') = $space

@@ -23,10 +23,10 @@ from ..model.changing import settle
 from ..model.deleted import CITED_PROMPT, DELETED_SOURCES, FROM_ARCHIVE
 from ..model.errata import ERRATA, errata_in
 from ..model.former import FORMER
-from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
 from ..upgrading import module_of, upgrade
+from .declarations import IDENTITY, Imported, Links, Node, Origin, identity
 from .enlisting import add_entries, bring_back, record_source
 from .errata import add_errata
 from .importing import DOCUMENT_INDEX

@@ -21,11 +21,11 @@ from ..graph.erased import Erased, by_id
 from ..graph.said import expiry_of, said, stored
 from ..model.changing import Edit, version_of
 from ..model.fields import Use, named, type_of
-from ..operations.transfer import Node
 from ..provenance.deriving import derive
 from ..schema import CURRENT
 from ..storing.rejection import KEYS
 from ..upgrading import upgrade
+from .declarations import Node
 
 _TOLD: Final = {name: type_of(name) for name in (*named(Use.TELL), "at")}
 _OURS: Final = f"""\

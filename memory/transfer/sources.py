@@ -28,7 +28,7 @@ from ..local_time import local
 from ..model.changing import Edit
 from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
-from ..operations.sources import ImportedSource, RemovedSource, SourceItem
+from ..outputs import ImportedSource, RemovedSource, SourceItem
 from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON, TEXT_INDEX
 from ..search.chat_titles import titles_of_parts
 from ..search.typed_words import searches_for

@@ -34,7 +34,7 @@ from ..memo import memoized
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.headings import SEPARATOR, own_text
 from ..model.lists import ListId
-from ..ranking.hits import Found
+from ..outputs import Found
 from ..schema import CURRENT, MEDIUM, TRUST
 
 OPENING: Final = "MemoraDB remembers"

@@ -21,12 +21,10 @@ if TYPE_CHECKING:
     from memoradb.memory.attribute import HasMemory
     from memoradb.memory.operations.activity import Activity
     from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
-    from memoradb.memory.operations.messages import Added
     from memoradb.memory.operations.names import Named
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
-    from memoradb.memory.ranking.hits import Context, Found, Section
-    from memoradb.memory.selection import Remembered
+    from memoradb.memory.outputs import Added, Context, Found, Remembered, Section
     from memoradb.memory.storing.items import Stored
 
 SHOWN_CHARACTERS_MAX: Final = 600

@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from memoradb.memory.model.headings import own_text
-from memoradb.memory.operations.sources import PAGE_ITEMS, ImportedSource, RemovedSource, SourceItem
+from memoradb.memory.operations.sources import PAGE_ITEMS
+from memoradb.memory.outputs import ImportedSource, RemovedSource, SourceItem
 
 from .memory_output import say
 from .words import status_word

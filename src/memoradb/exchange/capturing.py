@@ -19,13 +19,12 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.model.conversation import Part, Storing, as_item
+from memoradb.memory.model.conversation import Part, Storing, as_item, session_in
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.off_record import kept_out, leave_out
 from memoradb.memory.operations.transfer import Among, erased_among, too_old_among
 from memoradb.memory.operations.turns import erased_turns, link_turns, withhold_turns
 from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.selection import session_in
 from memoradb.memory.text.off_record import EXTENTS, Extent
 from memoradb.memory.text.redacting import HIDDEN, Redaction, without_private
 from memoradb.memory.text.secrets import for_key, without_secrets

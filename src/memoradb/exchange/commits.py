@@ -19,7 +19,8 @@ from memoradb.core.repository import is_git_directory, place_of_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.metadata import fields_of
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.operations.transfer import Document, end_documents
+from memoradb.memory.operations.transfer import end_documents
+from memoradb.memory.transfer.declarations import Document
 
 from .formats.documents import Reading
 

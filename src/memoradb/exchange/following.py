@@ -9,8 +9,9 @@ from typing import Any
 from urllib.parse import unquote
 
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.operations.transfer import Document, adopted, end_documents
+from memoradb.memory.operations.transfer import adopted, end_documents
 from memoradb.memory.transfer.assistant_homes import Homes
+from memoradb.memory.transfer.declarations import Document
 
 from . import history
 from .formats.documents import Reading

@@ -24,17 +24,8 @@ from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.masking import mask_inputs
-from memoradb.memory.operations.transfer import (
-    IDENTITY,
-    Document,
-    Imported,
-    Links,
-    Node,
-    adopt,
-    enlist,
-    identity,
-    restore,
-)
+from memoradb.memory.operations.transfer import adopt, enlist, restore
+from memoradb.memory.transfer.declarations import IDENTITY, Document, Imported, Links, Node, identity
 
 from . import json_lines
 from .capturing import Capture, find_erased, hide_stored

@@ -16,9 +16,10 @@ from memoradb.core.errors import ProcedureError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.predicates import predicate_name, spellings
 from memoradb.memory.model.errata import ERRATA
-from memoradb.memory.operations.transfer import IDENTITY, Links, Node, errata, identity
+from memoradb.memory.operations.transfer import errata
 from memoradb.memory.schema import REQUIRED
 from memoradb.memory.storing.rejection import claims
+from memoradb.memory.transfer.declarations import IDENTITY, Links, Node, identity
 
 from .report import Remarks
 

@@ -21,8 +21,9 @@ from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.operations.transfer import Document, adopted, end_documents
+from memoradb.memory.operations.transfer import adopted, end_documents
 from memoradb.memory.transfer.assistant_homes import Homes
+from memoradb.memory.transfer.declarations import Document
 
 from . import history
 from .deleted_folders import DeletedFolders

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import Line, is_bare_request, off_record_in
 from memoradb.memory.text.redacting import has_private
+from memoradb.memory.transfer.declarations import Document
 
 HELD_MAX: Final = 5_000
 """The number of messages after which those that are held are passed on at the next prompt."""

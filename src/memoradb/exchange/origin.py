@@ -10,7 +10,8 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.membership import short_id
-from memoradb.memory.operations.transfer import Document, Match, Origin, finish_source, match_sources
+from memoradb.memory.operations.transfer import finish_source, match_sources
+from memoradb.memory.transfer.declarations import Document, Match, Origin
 
 from .capturing import find_erased
 from .earlier_reading import Form, Forms

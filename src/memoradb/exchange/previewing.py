@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec import Struct, field
 
 from memoradb.memory.model.masking import mask_inputs
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from . import json_lines
 from .capturing import with_following, worth_keeping

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from memoradb.clients.reading.past import Past
 from memoradb.core.errors import ArgumentError
 from memoradb.core.repository import is_git_directory
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from . import history, json_lines, past_sessions
 from .commits import read_commits

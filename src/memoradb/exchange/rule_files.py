@@ -10,10 +10,10 @@ from typing import Any, Final
 
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.remind import BRIEFING_BYTES
-from memoradb.memory.operations.transfer import Document, ItemList
 from memoradb.memory.text.normalising import fold
 from memoradb.memory.text.secrets import stored_forms
 from memoradb.memory.transfer import includes
+from memoradb.memory.transfer.declarations import Document, ItemList
 from memoradb.memory.transfer.instruction_files import FILE_BYTES_MAX
 
 from .decoding import decode

@@ -16,7 +16,7 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .calendar_words import listed, rule_in_words, span_in_words
 from .documents import Reading

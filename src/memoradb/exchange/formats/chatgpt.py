@@ -10,7 +10,7 @@ from typing import Any, Final, Literal
 
 from msgspec import Struct, convert
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .conversations import MACHINERY, NOT_TEXT, USER, Turn, assistant, sessions
 from .documents import Reading, digest

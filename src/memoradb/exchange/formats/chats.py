@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .conversations import PERSON, USER, assistant
 from .documents import Reading

@@ -9,8 +9,8 @@ from typing import Any, Final, Literal
 from msgspec import Struct, convert
 
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import kept_out_by, mark_for
+from memoradb.memory.transfer.declarations import Document
 
 from .conversations import MACHINERY, MISREAD, NOT_TEXT, USER, Turn, assistant, sessions
 from .documents import Reading

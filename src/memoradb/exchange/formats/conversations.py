@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from msgspec import Struct
 
-from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
+from memoradb.memory.transfer.declarations import Document
 
 from .documents import Reading
 

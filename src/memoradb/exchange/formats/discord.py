@@ -10,7 +10,7 @@ from typing import Any, Final
 from msgspec import Struct, convert
 
 from memoradb.core.csv_records import Dialect, records
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import NOTICES, Message, sessions
 from .conversations import NOT_TEXT

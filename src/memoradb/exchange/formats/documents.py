@@ -11,8 +11,8 @@ from msgspec import Struct, ValidationError, convert, field
 
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key
-from memoradb.memory.operations.transfer import Document
 from memoradb.memory.transfer.assistant_homes import Homes
+from memoradb.memory.transfer.declarations import Document
 
 from ..report import Report
 from .mem0_users import Users

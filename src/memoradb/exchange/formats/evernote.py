@@ -11,7 +11,7 @@ from typing import Final, TypeAlias
 from xml.parsers import expat
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .conversations import NOT_TEXT
 from .documents import Reading

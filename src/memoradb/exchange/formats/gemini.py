@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import Message, sessions
 from .conversations import NOT_TEXT, USER

@@ -13,7 +13,7 @@ from typing import Any, Final
 from msgspec import Struct, convert
 
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from ..typed_text import prompt_words
 from .conversations import MACHINERY, NOT_TEXT, USER, assistant

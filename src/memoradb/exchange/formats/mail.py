@@ -16,7 +16,7 @@ from html.parser import HTMLParser
 from tempfile import TemporaryFile
 from typing import Final
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import Message, sessions
 from .conversations import NOT_TEXT

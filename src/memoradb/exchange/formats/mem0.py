@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
-from memoradb.memory.operations.transfer import Document
-from memoradb.memory.selection import session_in
+from memoradb.memory.model.conversation import session_in
+from memoradb.memory.transfer.declarations import Document
 
 from .documents import Reading
 from .mem0_users import results_in

@@ -25,7 +25,7 @@ from memoradb.core.attributes import cached_property
 from memoradb.memory.model.clippings import CLIPPED_TAG, names_origin
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import import_key
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 from memoradb.memory.transfer.includes import MARKDOWN_SUFFIXES
 
 from ..decoding import decode

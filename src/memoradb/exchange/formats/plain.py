@@ -14,8 +14,8 @@ from typing import Any, Final
 from memoradb.core.csv_records import Dialect, records
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.inputs import Item
-from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.chat_messages import mark_of_calls, read_message
+from memoradb.memory.transfer.declarations import Document
 
 from .conversations import MACHINERY, PERSON, assistant
 from .documents import Reading, digest

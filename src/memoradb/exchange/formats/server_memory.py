@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec import Struct, convert
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 from memoradb.memory.transfer.reference_graph import Relation, entity_item, observation_item, relation_item
 
 from .documents import Reading

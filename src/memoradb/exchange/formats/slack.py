@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import NOTICES, Message, sessions
 from .conversations import NOT_TEXT

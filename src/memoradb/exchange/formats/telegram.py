@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import Struct, convert, field
 
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import NOTICES, Message, sessions
 from .conversations import NOT_TEXT

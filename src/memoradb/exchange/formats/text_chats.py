@@ -9,7 +9,7 @@ from pathlib import PurePath
 from typing import Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from .chats import NOTICES, Message, is_chat, sessions
 from .conversations import NOT_TEXT

@@ -12,7 +12,7 @@ from pathlib import PurePath
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.declarations import Document
 
 from . import signal_export
 from .chats import NOTICES, Message, sessions
