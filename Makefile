@@ -265,6 +265,7 @@ options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.functions = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+options.ingestion = --only '$(ONLY)' --rounds $(ROUNDS) --servers '$(SERVERS)'
 options.ldbc = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.manual = $(options.mixed) --packages '$(PACKAGES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
@@ -285,7 +286,7 @@ options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ldbc manual mixed retention retrieval turnover users
+ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed retention retrieval turnover users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

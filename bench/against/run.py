@@ -15,7 +15,7 @@ written by the other commit, so this checkout must be able to read its format.
 only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store, and
 ``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
-maps, searches for lists of words, and stores vectors.
+maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -59,6 +59,7 @@ TABLES = {
     "sets": "bench.sets.repeated",
     "sets-once": "bench.sets.once",
     "lists": "bench.lists.run",
+    "ingestion": "bench.ingestion.run",
     "texts": "bench.retrieval.building",
     "reads": "bench.memory.reads",
     "recalls": "bench.memory.recalls",

@@ -54,11 +54,11 @@ class Falkor(Server):
             wait_until_idle()  # its indexes come online in the background
             for statement in graph.statements("vecf32"):
                 ask(*statement)
-        with self._connect() as connection:  # a start then reads a snapshot, instead of running the load again
+        with self.connect() as connection:  # a start then reads a snapshot, instead of running the load again
             connection.bgrewriteaof()
             wait_for(lambda: not connection.info("persistence")["aof_rewrite_in_progress"], "FalkorDB's snapshot")
 
-    def _connect(self) -> Any:
+    def connect(self) -> Any:
         return import_module("redis").Redis(HOST, self.port, decode_responses=True, socket_timeout=300)
 
     @contextmanager
@@ -71,7 +71,7 @@ class Falkor(Server):
             reply = connection.execute_command("GRAPH.QUERY", "g", text)
             return reply[1] if len(reply) == 3 else []
 
-        with self._connect() as connection:
+        with self.connect() as connection:
             yield ask
 
 
