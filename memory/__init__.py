@@ -21,7 +21,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``graph/`` holds facts, names, projects and metadata, and batches writes.
 - Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature, and ``call``
   is the context that an operation runs in. ``state`` has what calls share, and ``ids`` makes their ids.
-  ``outputs`` has the result classes that lower layers build.
+  ``outputs`` has the result classes that lower layers build, and ``response`` what a read tells beside its result.
   ``result_columns`` turns an operation's results into the columns of its procedure.
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import ChainMap
 from collections.abc import Collection, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from msgspec.structs import replace
 
@@ -20,6 +20,7 @@ from .activity.question_log import Asked, Known
 from .local_time import zone_of
 from .model.visibility import has_denied
 from .model.withdrawals import Withdrawal
+from .response import Given
 from .state import State
 
 if TYPE_CHECKING:
@@ -27,14 +28,6 @@ if TYPE_CHECKING:
     from memoradb.memql.session import QueryEngine
 
 _UNKNOWN: Final = Origin()
-
-
-class _Memory(Protocol):
-    id: str
-    content: str
-
-
-T = TypeVar("T", bound=_Memory)
 
 
 class Call:
@@ -46,14 +39,6 @@ class Call:
         self.state = state.seen_by(context.caller.spaces)
         self._unguarded: Call | None = None
         self.constants: dict[str, Value] = {}
-        self.given: list[tuple[str, str | None]] | None = None
-        """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
-        self.why: dict[str, str] = {}
-        """Why each of them was given, by its id."""
-        self.missing: int | None = None
-        """About how many further results as good lie beyond the limit of a list, if the operation has counted them."""
-        self.given_bytes = 0
-        """The length of the answer, if it is not that of their texts."""
         self.withdrawals: list[Withdrawal] = []
         """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
         self.revised: set[str] = set()
@@ -93,26 +78,27 @@ class Call:
         """The call that ``guarded`` came from. What is read here may give a model ids and counts, but never texts."""
         return self._unguarded or self
 
-    def giving(self, memories: list[T]) -> list[T]:
-        """Set ``given`` to these memories, and return them."""
-        self.given = [(memory.id, memory.content) for memory in memories]
-        self.why = {memory.id: getattr(memory, "why", "") for memory in memories}
-        return memories
-
     def fresh(self) -> Call:
         """Return a call on the same view, for an answer that is recorded by itself."""
         call = Call(self.context, self.state, is_repeat=self._is_repeat)
         call._unguarded, call.session, call.constants = self._unguarded, self.session, self.constants
         return call
 
-    def as_asked(self, operation: str, inputs: Mapping[str, Any], time_ns: int) -> Asked | None:
+    def as_asked(self, operation: str, inputs: Mapping[str, Any], given: Given | None, time_ns: int) -> Asked | None:
         """Return the entry for the query log, if this call is to have one."""
-        if self.given is None or not self.client or self.is_by_window:
+        if given is None or not self.client or self.is_by_window:
             return None
-        asked = Asked(time_ns // 1_000, self.client, operation, {**inputs, **self.recorded}, self.given)
-        asked.why, asked.size_bytes = self.why, self.given_bytes
-        asked.session, asked.known = self.session, self.known
-        return asked
+        return Asked(
+            time_ns // 1_000,
+            self.client,
+            operation,
+            {**inputs, **self.recorded},
+            list(given.texts),
+            why=given.why,
+            size_bytes=given.size_bytes,
+            session=self.session,
+            known=self.known,
+        )
 
     def conversation(self, session: str | None) -> Conversation:
         """Return what a client's session was given. A recorded question is asked again as if nothing was."""

@@ -26,6 +26,7 @@ from .model.cues import make_cue_index
 from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Operations, Parameter
+from .response import Response
 from .result_columns import table_of
 from .schema import RESTS_ON
 from .state import State
@@ -116,15 +117,15 @@ class MemoryLayer(State):
                 call.state.question_log.begin_turn(*turn)
             memos = MEMOS.set(call.state.cache(Memos))
             try:
-                answer = operation.function(call, **checked)
+                response = operation.respond(call, checked)
                 if call.is_by_model and operation.is_list and not operation.writes:
-                    _tell_of_missing(call, operation, checked, len(answer))
+                    _tell_of_missing(call, operation, checked, response)
             finally:
                 MEMOS.reset(memos)
                 call.state.account()
                 if call.unguarded is not call:
                     call.unguarded.state.account()
-            results = answer if operation.is_list else [answer]
+            results = response.result if operation.is_list else [response.result]
             if call.withdrawals and not operation.rearranges:
                 from .editing.repeats import follow_withdrawals  # loads NumPy
                 from .transfer.instruction_files import Files
@@ -134,21 +135,25 @@ class MemoryLayer(State):
                 from .editing.repeats import withhold_repeats  # loads NumPy
 
                 withhold_repeats(call, call.created)
-            if quoting := _quoting(call, results, operation.writes):
+            if quoting := _quoting(call, results, response, operation.writes):
                 from .search.marking import correct_results  # loads NumPy
 
-                correct_results(call, quoting, checked)
+                quotes = correct_results(
+                    call, quoting, question=checked.get("question"), metadata=checked.get("metadata")
+                )
+                response = response.with_quotes(quotes)
             if call.is_by_model and has_lists(context.view):
                 from .packing.lists import Lists  # loads NumPy
 
                 Lists(call.guarded).introduce_all(results)
             if any(type in context.view.relationship_types() for type in RESTS_ON):
-                _tell_of_stale(call, results, checked, operation.writes)
+                quotes = _tell_of_stale(call, results, checked.get("metadata"), operation.writes)
+                response = response.with_quotes(quotes)
             if operation.writes:
                 make_cue_index(call)
-            if asked := call.as_asked(operation.name, inputs, context.now_ns):
+            if asked := call.as_asked(operation.name, inputs, response.given, context.now_ns):
                 call.state.question_log.add(asked)
-            if call.given is not None and not operation.postpones:  # a briefing says it in its text
+            if response.given is not None and not operation.postpones:  # a briefing says it in its text
                 self._tell_if_outdated(context)
             if any(secrets) and "masked" in operation.fields:
                 for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):
@@ -186,34 +191,44 @@ def _declaration(operation: Operation[Any, Any]) -> Procedure:
     )
 
 
-def _tell_of_missing(call: Call, operation: Operation[Any, Any], inputs: dict[str, Any], count: int) -> None:
+def _tell_of_missing(
+    call: Call, operation: Operation[Any, Any], inputs: dict[str, Any], response: Response[Any]
+) -> None:
     """Tell a model that a list goes on beyond its limit. Unless the operation has counted the rest, it runs again."""
-    missing, limit = call.missing, inputs.get("limit")
+    missing = response.missing
+    count = len(response.result)
+    limit = inputs.get("limit")
     if missing is None and limit and count >= limit:
-        missing = len(operation.function(call.fresh(), **{**inputs, "limit": count + COUNTED_MAX})) - count
+        missing = len(operation.respond(call.fresh(), {**inputs, "limit": count + COUNTED_MAX}).result) - count
     if missing:
-        about = "at least" if call.missing is None and missing >= COUNTED_MAX else "about"
+        about = "at least" if response.missing is None and missing >= COUNTED_MAX else "about"
         advice = "Call again with `next_skip` as `skip`, and a higher `limit`."
         description = f"Incomplete: {about} {missing} more results are left out. {advice}"
         call.context.notify(NotificationKind.MORE_RESULTS, description)
 
 
-def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:
+def _quoting(call: Call, results: list[Any], response: Response[Any], writes: bool) -> list[Any]:
     """Return the results that may need corrections. A write quotes other memories only as ``similar``."""
     if not call.is_by_model:
-        return results if call.given and not writes else []
+        return results if response.given and response.given.texts and not writes else []
     return [other for result in results for other in getattr(result, "similar", None) or ()] if writes else results
 
 
-def _tell_of_stale(call: Call, results: list[Any], inputs: Mapping[str, Any], writes: bool) -> None:
-    """Mark the stale memories among some results, and name those that the call has made stale."""
+def _tell_of_stale(
+    call: Call, results: list[Any], metadata: Mapping[str, Any] | None, writes: bool
+) -> list[tuple[str, str]]:
+    """Mark the stale memories among some results, and name those that the call has made stale.
+
+    Returns:
+        The id and text of each changed source that a mark quotes.
+    """
     from .editing.consequences import note_stale  # these load NumPy
     from .search.marking import mark_stale
 
     if writes:
         note_stale(call, results)
         results = [getattr(result, "similar", None) or getattr(result, "same", None) for result in results]
-    mark_stale(call, results, inputs)
+    return mark_stale(call, results, metadata)
 
 
 def _argument_type(parameter: Parameter) -> str:

@@ -22,6 +22,7 @@ from typing import (
     Final,
     Generic,
     ParamSpec,
+    Protocol,
     TypeAlias,
     TypeVar,
     cast,
@@ -40,6 +41,7 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 from .fields import described, json_schema, read
 from .operation_result import OperationResult
+from .response import Response
 
 if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
@@ -109,7 +111,7 @@ class Operation(Generic[P, R]):
 
     def __init__(
         self,
-        function: Callable[Concatenate[Call, P], R],
+        function: Callable[Concatenate[Call, P], Any],
         writes: bool,
         rows: str,
         stages: Stages | None,
@@ -121,7 +123,7 @@ class Operation(Generic[P, R]):
         self.postpones, self.rearranges = postpones, rearranges
         self._prepare = prepare
         self.stages, self.action = stages, action
-        self.function = function
+        self.function: Callable[..., Any] = function
         self.method = function.__name__
         self.name = procedure_name(self.method)
         self.command = self.method.replace("_", "-")
@@ -131,6 +133,8 @@ class Operation(Generic[P, R]):
         self.description = inspect.cleandoc(function.__doc__ or "")
         hints = typing.get_type_hints(function, include_extras=True)
         result = hints["return"]
+        if get_origin(result) is Response:
+            (result,) = get_args(result)
         self.is_list = get_origin(result) is list
         """Whether the operation returns a list instead of a single result."""
         self.result: type[msgspec.Struct] = get_args(result)[0] if self.is_list else result
@@ -229,6 +233,11 @@ class Operation(Generic[P, R]):
         return {"type": "object", "properties": properties, "required": required, "additionalProperties": False}
 
     # --- output
+
+    def respond(self, call: Call, checked: Mapping[str, Any]) -> Response[R]:
+        """Run the function with ``checked`` inputs."""
+        returned = self.function(call, **checked)
+        return returned if isinstance(returned, Response) else Response(returned)
 
     def answer(self, rows: Sequence[Mapping[str, Any]], transaction: int | None = None) -> R:
         """Build the typed result from the rows of ``statement`` and its transaction number."""
@@ -329,6 +338,16 @@ def procedure_name(spelling: str) -> str:
     return first + "".join(word.capitalize() or "_" for word in others)
 
 
+class _Decorator(Protocol):
+    """The type of ``@operation()``. Callers of an operation get the ``result`` of its ``Response``."""
+
+    @typing.overload
+    def __call__(self, function: Callable[Concatenate[Call, P], Response[R]], /) -> Operation[P, R]: ...
+
+    @typing.overload
+    def __call__(self, function: Callable[Concatenate[Call, P], R], /) -> Operation[P, R]: ...
+
+
 def operation(
     *,
     writes: bool = False,
@@ -338,12 +357,13 @@ def operation(
     action: Action = Action.READ,
     postpones: bool = False,
     rearranges: bool = False,
-) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
+) -> _Decorator:
     """Declare a function as an operation.
 
     The function takes a ``Call`` first. Every other parameter is ``Annotated`` with a description. Options shared by
     several operations go in a ``TypedDict``, as ``**options: Unpack[...]``. The function returns a ``msgspec.Struct``
-    or a list of them, whose fields become the procedure's columns.
+    or a list of them, whose fields become the procedure's columns. A read that is to be in the query log wraps that
+    in a ``Response``.
 
     Args:
         writes: whether it modifies the graph. If not, it may also run in read-only statements.
@@ -354,7 +374,11 @@ def operation(
         postpones: whether it answers with a notice while changes from other machines are being applied.
         rearranges: whether its changes need no search for the messages that repeat them, as in undoing and merging.
     """
-    return lambda function: Operation(function, writes, rows, stages, action, prepare, postpones, rearranges)
+
+    def declare(function: Callable[..., Any], /) -> Operation[..., Any]:
+        return Operation(function, writes, rows, stages, action, prepare, postpones, rearranges)
+
+    return declare
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

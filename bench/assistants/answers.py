@@ -71,7 +71,7 @@ def single_messages(database: memoradb.Database, questions: list[str]) -> list[l
     layer, procedure = MemoryLayer(), make_procedure("answers", (), (), list)
     engine = database.backend.query_engine
     with engine.storage.begin() as transaction, engine.context_of(procedure, Options(), transaction) as context:
-        return [find(Call(context, layer), question, 10, {}) for question in questions]
+        return [find(Call(context, layer), question, 10, {}).result for question in questions]
 
 
 def figures(database: memoradb.Database, asked: list[Turn], results: list[list[Found]]) -> tuple[float, float]:

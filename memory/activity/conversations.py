@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
+from ..response import Given
 from .question_log import COMPACTED, Asked, Known
 
 REPEAT_NS: Final = 10 * 10**9
@@ -43,13 +44,24 @@ class Trigger(NamedTuple):
         return bool(self.command or self.files or self.output)
 
 
+class Composed(NamedTuple):
+    """The text of a briefing or a reminder."""
+
+    text: str
+    ids: list[str]
+    given: Given | None = None
+    """None if the query log is to have no entry."""
+    fit: float = 0.0
+    """How well the best memory fits the prompt, from 0 to 1."""
+
+
 class Job(NamedTuple):
     """A request for a briefing or a reminder, which can be answered later or again."""
 
     trigger: Trigger | None
     """None for a briefing."""
-    compose: Callable[..., tuple[str, list[str], float]]
-    """Takes a call, the conversation and this job. Returns the text, its ids, and how well they fit."""
+    compose: Callable[..., Composed]
+    """Takes a call, the conversation and this job."""
     setting: Mapping[str, Any]
     inputs: Mapping[str, Any]
     """As they are to be recorded."""

@@ -142,7 +142,7 @@ def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> It
     weights = searched.rarity(np.array([posting.documents for posting in postings]))
     rarities = dict(zip((posting.name for posting in postings), weights, strict=True))
     total = sum(rarities.values()) or 1
-    for other in find(call, text, limit, {"space": space or "", "statuses": _STATUSES}):
+    for other in find(call, text, limit, {"space": space or "", "statuses": _STATUSES}).result:
         share = float(sum(rarities.get(term, 0) for term in set(analyze(without_marks(other.content)))) / total)
         if share >= SHARE_MIN:
             yield Similar(other.id, other.content, round(share, 3), other.why, other.source, other.trust)

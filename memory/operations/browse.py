@@ -11,6 +11,7 @@ from ..call import Call
 from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Skip, operation
 from ..outputs import Remembered
+from ..response import Given, Response, give
 from ..search.traversal import Connection, connections, named_nodes
 from ..selection import SHOWN, Selection, conditions, shown
 
@@ -20,7 +21,9 @@ SAMPLED_MIN: Final = 30_000
 
 
 @operation()
-def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]) -> list[Remembered]:
+def recent(
+    call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]
+) -> Response[list[Remembered]]:
     """List the most recent memories, newest first."""
     where, parameters = conditions(call, selection)
     if floor := _sampled_time(call, where, parameters, skip + limit):
@@ -29,7 +32,7 @@ def recent(call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack
 MATCH (m:Memory) WHERE {where}
 WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
-    return call.giving(list(shown(call, text, {**parameters, "skip": skip, "limit": limit})))
+    return give(list(shown(call, text, {**parameters, "skip": skip, "limit": limit})))
 
 
 def _sampled_time(call: Call, where: str, parameters: dict[str, Any], count: int) -> DateTime | None:
@@ -56,7 +59,7 @@ def concepts(
     limit: Limit = 10,
     skip: Skip = 0,
     **selection: Unpack[Selection],
-) -> list[Remembered]:
+) -> Response[list[Remembered]]:
     """Find memories about named topics, people or things, ordered by how many names match, then newest first."""
     where, parameters = conditions(call, selection)
     text = f"""\
@@ -66,7 +69,7 @@ WITH m, count(n) AS shared ORDER BY shared DESC, m.at DESC, m.id DESC SKIP $skip
 {SHOWN}"""
     nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name, parameters["spaces"])))
     parameters |= {"nodes": nodes, "skip": skip, "limit": limit}
-    return call.giving(list(shown(call, text, parameters)) if nodes else [])
+    return give(list(shown(call, text, parameters)) if nodes else [])
 
 
 @operation(rows="connections")
@@ -81,9 +84,9 @@ def explore(
     space: Searched = None,
     spaces: Further = None,
     limit: Limit = 50,
-) -> list[Connection]:
+) -> Response[list[Connection]]:
     """List the relationships around a memory, person or topic, nearest first."""
     found = connections(call, start, depth, relations, searched(call, space, spaces), limit)
     ends = (end for connection in found for end in (connection.source, connection.target))
-    call.given = list({end.id: end.text for end in ends if end.id and end.kind == "memory"}.items())
-    return found
+    texts = list({end.id: end.text for end in ends if end.id and end.kind == "memory"}.items())
+    return Response(found, Given(texts))

@@ -11,6 +11,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..fields import Choice
 from ..operation import Written, operation
+from ..response import Given, Response
 from ..schema import CURRENT
 from ..text.secrets import Masked, masked
 from ..transfer.reference_graph import CHANGES, Graph
@@ -42,14 +43,14 @@ def readEntities(
     *,
     query: Annotated[str | None, "Only entities whose name, type or observations contain this text."] = None,
     names: Annotated[list[str] | None, "Only entities with these names."] = None,
-) -> Entities:
+) -> Response[Entities]:
     """Read the knowledge graph of the server-memory tools."""
     graph = Graph(call)
     if call.is_by_model:
         graph.correct()
     entities, relations = graph.read(query, names)
-    call.given = graph.observations_of({entity.name for entity in entities})
-    return Entities(*to_builtins((entities, relations)))
+    given = Given(graph.observations_of({entity.name for entity in entities}))
+    return Response(Entities(*to_builtins((entities, relations))), given)
 
 
 @operation(writes=True)

@@ -23,6 +23,7 @@ from ..model.changing import settle
 from ..model.status import status_then
 from ..operation import Limit, Skip, StaleMark, Written, operation
 from ..operation_result import OperationResult
+from ..response import Given, Response
 from ..schema import CURRENT, IS_MEMORY, make_schema
 from ..selection import condition_of
 from .curate import Reason
@@ -92,7 +93,7 @@ def facts(
     spaces: Further = None,
     limit: Limit = 100,
     skip: Skip = 0,
-) -> list[DatedFact]:
+) -> Response[list[DatedFact]]:
     """List the facts that are true now, were true at a time, or were believed at a time, latest first."""
     ahead = {} if at or believed else said_ahead(call)
     now = believed or call.now
@@ -125,8 +126,7 @@ def facts(
     for one in found:
         one.known_from = time_of_id(one.id)
         one.status = status_then(one.status, one.valid_to, now.utc_ns())
-    call.given = [(one.id, one.fact) for one in found]
-    return found
+    return Response(found, Given([(one.id, one.fact) for one in found]))
 
 
 def _subjects(call: Call, subject: str, spaces: list[str]) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from ..model.status import has_lapsed
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
+from ..response import Given, Response
 from ..schema import CURRENT, Source
 from ..selection import CONDITIONS, check_period
 
@@ -100,7 +101,7 @@ def statistics(
     zone: Annotated[str | None, "The time zone of the periods; by default the store's."] = None,
     limit: Limit = 30,
     **scope: Unpack[Scope],
-) -> Statistics:
+) -> Response[Statistics]:
     """Count the memories, sessions and topics in all spaces.
 
     With `by` or a filter, also count those learned, used, never recalled, corrected and contradicted.
@@ -118,7 +119,6 @@ def statistics(
         for label, (own, key) in _NAMED.items()
     )
     oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
-    call.given = []
     found = Statistics(
         sum(statuses[status] for status in CURRENT),
         dict(types),
@@ -134,7 +134,7 @@ def statistics(
         found.total, groups = _groups(call, by, zone or call.zone or "Z", given)
         found.groups, first = groups[:limit], call.state.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
-    return found
+    return Response(found, Given())
 
 
 def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tuple[Group, list[Group]]:

@@ -19,6 +19,7 @@ from ..model.visibility import no_memory
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
 from ..outputs import Remembered
+from ..response import Given, Response
 from ..schema import BOOKKEEPING, IS_MEMORY
 from ..search.similar import similar_to
 from ..selection import SHOWN, shown
@@ -87,12 +88,12 @@ _Id = Annotated[str, "The memory's id."]
 
 
 @operation()
-def get(call: Call, id: _Id) -> Remembered:
+def get(call: Call, id: _Id) -> Response[Remembered]:
     """Read one memory of any space or status by its id."""
     found = list(shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id}))
     if not found:
         raise no_memory(call, id)
-    return call.giving(found)[0]
+    return Response(found[0], Given.of(found))
 
 
 class Neighbour(OperationResult, Struct):

@@ -12,6 +12,7 @@ from ..graph.spaces import written
 from ..ids import first_id_at
 from ..inputs import Moment
 from ..operation import Range, Written, operation
+from ..response import Given, Response
 from ..writing.lines import quoted
 
 BATCH_BYTES: Final = 22_000
@@ -48,7 +49,7 @@ def learn(
     project: Annotated[str | None, "Learn about another project. Its short name is enough."] = None,
     batches: Annotated[int | None, f"Stop after this many batches; {BATCHES} by default.", Range(1)] = None,
     dry_run: Annotated[bool, "Show the batch without using it up."] = False,
-) -> Lesson:
+) -> Response[Lesson]:
     """Give the next batch of the user's prompts, from which an assistant stores rules. Each is given once.
 
     It reads the sessions of the current project, which in the terminal is that of the working directory. Outside any
@@ -79,14 +80,14 @@ def learn(
                 values |= {"rules": list(batch.rules), "batches_left": left if waiting else 0}
                 jobs.record(call, run, jobs.Job(one.key, rules.TASK, space, lambda *_: None), values)
             if batch.prompts:
-                call.given = [(shown.memory["id"], shown.text) for shown in batch.prompts.values()]
+                given = Given([(shown.memory["id"], shown.text) for shown in batch.prompts.values()])
                 step = prompts.next_step(len(waiting), left, {"project": project, "since": start if since else None})
                 text = prompts.for_assistant(batch.lines, batch.asks_to_merge, step, dry_run)
-                return Lesson(text, run, len(batch.prompts), len(waiting))
+                return Response(Lesson(text, run, len(batch.prompts), len(waiting)), given)
     everywhere = () if names else rules.unread_by_project(call, start)
     others = [quoted(one.name) for one, ids in everywhere if ids and one.name and one.space == space]
     hint = f" To learn about a project, give `project`: {', '.join(others[:NAMED_MAX])}." if others else ""
-    return Lesson(prompts.NOTHING_TO_LEARN + hint, None, 0, 0)
+    return Response(Lesson(prompts.NOTHING_TO_LEARN + hint, None, 0, 0))
 
 
 def _batches_left(call: Call, jobs: list[str], again: bool) -> int:

@@ -16,6 +16,7 @@ from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
 from ..operation import Limit, Skip, operation
 from ..operation_result import OperationResult
+from ..response import Given, Response, give
 from ..schema import MemoryType
 from .curate import Ids, Marked, Reason
 
@@ -73,19 +74,19 @@ class Explained(Linked):
 
 
 @operation()
-def why(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Explained]:
+def why(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> Response[list[Explained]]:
     """List a memory, then all that it rests on, nearest first, each with its raw text and tool calls."""
     from .provenance_answers import explain, slot_in
 
-    return call.giving(explain(call, slot_in(call, id, space), limit))
+    return give(explain(call, slot_in(call, id, space), limit))
 
 
 @operation()
-def impact(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Linked]:
+def impact(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> Response[list[Linked]]:
     """List the decisions and conclusions that rest on a memory, directly or not, nearest first."""
     from .provenance_answers import dependants, slot_in
 
-    return call.giving(dependants(call, slot_in(call, id, space), limit))
+    return give(dependants(call, slot_in(call, id, space), limit))
 
 
 class Changed(OperationResult, Struct):
@@ -122,15 +123,15 @@ def stale(
     all_spaces: Annotated[bool, "Search all spaces instead."] = False,
     limit: Limit = 20,
     skip: Skip = 0,
-) -> list[Stale]:
+) -> Response[list[Stale]]:
     """List current decisions that rest on something replaced, expired, wrong or corrected, newest first."""
     from .provenance_answers import stale_memories
 
     assert since is None or isinstance(since, DateTime)
     within = None if all_spaces else searched(call, space, spaces)
     found = stale_memories(call, types or ["decision", "summary"], within, since, skip + limit)[skip:]
-    call.given = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
-    return found
+    texts = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
+    return Response(found, Given(texts))
 
 
 @operation(writes=True)

@@ -19,6 +19,7 @@ from ..model.headings import listed_heading, own_text
 from ..model.status import status_of
 from ..operation import Limit, Skip, Written, operation
 from ..operation_result import OperationResult
+from ..response import Given
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .facts import facts
@@ -107,8 +108,8 @@ def ask_again(call: Call, number: Annotated[int, "The number of a recorded quest
     if (repeated := REPEATABLE.get(asked.operation)) is None:
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
     again = Call(call.context, call.state, is_repeat=True)
-    repeated.function(again, **repeated.checked(asked.inputs))
-    return mentioned(call, (again.given or [])[:ITEMS_MAX], again.why)
+    given = repeated.respond(again, repeated.checked(asked.inputs)).given or Given()
+    return mentioned(call, list(given.texts[:ITEMS_MAX]), given.why)
 
 
 class Recording(Written):

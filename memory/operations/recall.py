@@ -17,6 +17,7 @@ from ..operation import Limit, Range, Skip, operation
 from ..outputs import Context, Found, Quote
 from ..ranking.hits import find
 from ..ranking.stages import recall_stages
+from ..response import Given, Response, give
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to
 from ..selection import Selection, spaces_of
@@ -45,7 +46,7 @@ def recall(
     branch: _Branch = None,
     databases: Annotated[list[str] | None, "On a server with several databases: search these, and merge."] = None,
     **selection: Unpack[Selection],
-) -> list[Found]:
+) -> Response[list[Found]]:
     """Find the memories most relevant to a question, best first.
 
     A low `fit` means that the store knows nothing about the question. A high `fit` means that the topic is known; check
@@ -64,12 +65,13 @@ def recall(
             id = id or words
         elif not words or (types := listed_types(words)) == []:
             question = None
-        elif types and find(call, None, 1, {**selection, "types": selection.get("types") or types}):
+        elif types and find(call, None, 1, {**selection, "types": selection.get("types") or types}).result:
             question, selection["types"] = None, selection.get("types") or types
-    call.missing = 0
+    missing = 0
     if id:
         names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
-        found = _given(call, opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:], None, {})
+        found = opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:]
+        given = _given(call, found, None, {})
     else:
         chosen = {**selection, "current_project": current_project, "current_session": current_session}
         chosen["other_words"] = other_words
@@ -78,8 +80,10 @@ def recall(
             from ..threads.later_words import with_later_words  # loads NumPy
 
             extend = with_later_words
-        found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True, extend=extend)
-        found = _given(call, found, question, selection, has_sections=question is not None)
+        page = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True, extend=extend)
+        found = page.result
+        missing = page.missing
+        given = _given(call, found, question, selection, has_sections=question is not None)
     if branch:
         from ..search.branches import Branch  # loads NumPy
 
@@ -87,13 +91,14 @@ def recall(
     if call.is_by_model and found:
         from ..reminding.changes import note_recalled  # loads NumPy
 
-        note_recalled(call, current_session, spaces_of(call, selection), current_project or ())
-    return found
+        ids = [id for id, _ in given.texts]
+        note_recalled(call, ids, current_session, spaces_of(call, selection), current_project or ())
+    return Response(found, given, missing)
 
 
 def _given(
     call: Call, found: list[Found], question: str | None, selection: Mapping[str, Any], *, has_sections: bool = True
-) -> list[Found]:
+) -> Given:
     """Add the sections of notes to the results, and record all that they quote as given."""
     quotes: list[Found | Quote] = []
     for memory in found:
@@ -107,8 +112,7 @@ def _given(
 
         quotes += with_lists(call, found, is_opened=has_sections and question is None)
     ids = {memory.id for memory in found}
-    call.giving([*found, *{quote.id: quote for quote in quotes if quote.id not in ids}.values()])
-    return found
+    return Given.of([*found, *{quote.id: quote for quote in quotes if quote.id not in ids}.values()])
 
 
 @operation()
@@ -120,7 +124,7 @@ def similar(
     space: Searched = None,
     spaces: Further = None,
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
-) -> list[Similar]:
+) -> Response[list[Similar]]:
     """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
     from ..correcting.corrector import Corrector  # loads NumPy
 
@@ -133,7 +137,7 @@ def similar(
     if call.is_by_model:  # a person who removes a memory is shown what says the same
         stays_out = Corrector(call).stays_out
         found = [memory for memory in found if not stays_out(memory.id, memory.content)]
-    return call.giving(found[:limit])
+    return give(found[:limit])
 
 
 @operation(stages=recall_stages)
@@ -149,7 +153,7 @@ def context(
     branch: _Branch = None,
     recent: Annotated[bool, "Fill unused room with the newest turns that `add` stored in one space."] = False,
     **selection: Unpack[Selection],
-) -> Context:
+) -> Response[Context]:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
     from ..recipes.context import context_of  # loads NumPy
 

@@ -10,13 +10,14 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
 
-from ..activity.conversations import Answer, Conversation, Job, Prompted, Trigger
+from ..activity.conversations import Answer, Composed, Conversation, Job, Prompted, Trigger
 from ..activity.question_log import COMPACTED
 from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
 from ..operation_result import OperationResult
+from ..response import Given, Response
 from ..schema import BRIEFING_BYTES, CURRENT
 from ..selection import spaces_of
 from ..text.redacting import without_private
@@ -36,7 +37,6 @@ REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
 
 HookEvent = Annotated[str | None, "Only the hook passes this: the id of its event."]
-_Composed = tuple[str, list[str], float]
 
 
 class Setting(TypedDict, total=False):
@@ -67,7 +67,7 @@ def briefing(
     assistant: Annotated[str | None, "Show what this assistant gets, by its name in `memoradb install`."] = None,
     event: HookEvent = None,
     **setting: Unpack[Setting],
-) -> Briefing:
+) -> Response[Briefing]:
     """Show what a model is told when a session starts.
 
     That is the pinned memories, what matters most about the user, the preferences, the project's rules and decisions,
@@ -76,28 +76,34 @@ def briefing(
     if rules:
         from ..recipes.briefing import rules_as_markdown  # loads NumPy
 
-        return Briefing(*rules_as_markdown(_offer(call, setting, Conversation())))
+        return _as_briefing(rules_as_markdown(_offer(call, setting, Conversation())))
     if assistant:
         return _preview(call, assistant, budget, setting)
     conversation = _conversation(call, setting)
+    given = None
     if compacted:
         conversation.compact()
         conversation.compacted_ns = call.context.now_ns
-        call.given = []  # a later holder reads the compaction from the record
+        given = Given()  # a later holder reads the compaction from the record
         call.recorded["event"] = None
     is_settled = conversation.is_briefed and not conversation.outbox and _is_up_to_date(call, conversation)
     if not budget or is_settled:
-        return Briefing("", [])
+        return Response(Briefing("", []), given)
     if notice := _postponed(call):
-        return Briefing(notice, [])
+        return Response(Briefing(notice, []), given)
     job = _job(call, None, partial(_for_start, budget=budget), setting)
-    text, ids, _ = _answer(call, conversation, job, event)
+    composed = _answer(call, conversation, job, event)
     if compacted and event and conversation.outbox:  # the briefing gets an entry of its own when it is delivered
         _note_compaction(call, job)
-    return Briefing(text, ids)
+        given = None
+    return Response(Briefing(composed.text, composed.ids), composed.given or given)
 
 
-def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Briefing:
+def _as_briefing(composed: Composed) -> Response[Briefing]:
+    return Response(Briefing(composed.text, composed.ids), composed.given)
+
+
+def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Response[Briefing]:
     """Return the briefing of a new session of an assistant, as its hook would ask for it."""
     from memoradb.clients.registry import ASSISTANTS  # declarations must load without them
 
@@ -107,12 +113,12 @@ def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Briefing:
         hint = "Its model must call the tool get_briefing. To see that text, name no assistant."
         raise ArgumentError(f"No hook gives {ASSISTANTS[assistant].title} a briefing.", hint=hint)
     if notice := _postponed(call):
-        return Briefing(notice, [])
+        return Response(Briefing(notice, []))
     if "budget" not in call.named and (room_bytes := ASSISTANTS[assistant].hooks.briefing_bytes):
         budget = room_bytes - REQUEST_BYTES
     offer = _offer(call, setting, Conversation(), assistant=assistant)
     _brief(offer, budget, setting)
-    return Briefing(*offer.hand_over())
+    return _as_briefing(offer.hand_over())
 
 
 class Reminder(Briefing):
@@ -137,7 +143,7 @@ def remind(
     budget: Annotated[int | None, "Maximum length of a briefing in it, in bytes.", Range(1)] = None,
     event: HookEvent = None,
     **setting: Unpack[Setting],
-) -> Reminder:
+) -> Response[Reminder]:
     """Return the memories that fit a user's prompt, or nothing."""
     prompt, conversation = without_private(prompt), _conversation(call, setting)
     trigger = Trigger(prompt, command or "", files or [], output or "")
@@ -151,13 +157,14 @@ def remind(
     if late:
         if setting.get("session"):
             conversation.miss(job)
-        return Reminder("", [], 0.0)
+        return Response(Reminder("", [], 0.0))
     is_new = trigger.is_tool_call or conversation.is_new(hash((setting.get("space"), prompt)), turn, job.time_ns)
     if notice := _postponed(call):
-        return Reminder(notice if is_new and not trigger.is_tool_call else "", [], 0.0)
+        return Response(Reminder(notice if is_new and not trigger.is_tool_call else "", [], 0.0))
     if not (is_new or conversation.outbox):
-        return Reminder("", [], 0.0)
-    return Reminder(*_answer(call, conversation, job if is_new else None, event))
+        return Response(Reminder("", [], 0.0))
+    composed = _answer(call, conversation, job if is_new else None, event)
+    return Response(Reminder(composed.text, composed.ids, composed.fit), composed.given)
 
 
 @operation(postpones=True)
@@ -183,29 +190,29 @@ def _outbox(call: Call, conversation: Conversation) -> Outbox:
 
 
 def _note_compaction(call: Call, job: Job) -> None:
-    if note := call.as_asked(COMPACTED, {"session": call.session}, job.time_ns):
+    if note := call.as_asked(COMPACTED, {"session": call.session}, Given(), job.time_ns):
         call.state.question_log.add(note)
-    call.given = None
 
 
-def _job(call: Call, trigger: Trigger | None, compose: partial[_Composed], setting: Any) -> Job:
+def _job(call: Call, trigger: Trigger | None, compose: partial[Composed], setting: Any) -> Job:
     call.recorded |= {"event": None, "late": None}
     return Job(trigger, compose, setting, {**call.inputs, **call.recorded}, call.context.now_ns)
 
 
-def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> _Composed:
+def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> Composed:
     """Do a job after those that were missed. Without a hook's ``event``, returning a text counts as delivering it."""
     outbox = _outbox(call, conversation)
     outbox.catch_up(job)
     if event:
         if job:
             outbox.prepare(job, event)
-        return "", [], 0.0
-    text, ids, fit = job.compose(call, conversation, job) if job else ("", [], 0.0)
-    late_text, late_ids = _joined(outbox.take("", len(text.encode())))
+        return Composed("", [])
+    composed = job.compose(call, conversation, job) if job else Composed("", [])
+    late_text, late_ids = _joined(outbox.take("", len(composed.text.encode())))
     outbox.confirm("")
     conversation.known.update(call.known)
-    return "\n".join(filter(None, (late_text, text))), late_ids + ids, fit
+    text = "\n".join(filter(None, (late_text, composed.text)))
+    return composed._replace(text=text, ids=late_ids + composed.ids)
 
 
 def _joined(answers: list[Answer]) -> tuple[str, list[str]]:
@@ -218,7 +225,7 @@ def _postponed(call: Call) -> str:
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> _Composed:
+def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> Composed:
     """Return the briefing, or only the corrections if the session has had it."""
     offer = _offer(call, job.setting, conversation)
     if conversation.is_briefed:
@@ -226,7 +233,7 @@ def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) ->
     else:
         _correct(offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
         _brief(offer, budget, job.setting)
-    return *_handed_over(offer, conversation, job.setting, is_briefed=True), 0.0
+    return _handed_over(offer, conversation, job.setting, is_briefed=True)
 
 
 def _for_prompt(
@@ -237,7 +244,7 @@ def _for_prompt(
     min_fit: float | None,
     briefing_bytes: int,
     worktree: str | None,
-) -> _Composed:
+) -> Composed:
     """Return the memories that fit a prompt, after the briefing if that is wanted and the session has not had it."""
     from ..packing.offer import TEXT_BYTES_MAX
     from ..recipes.reminder import STORED_BYTES, add_reminders  # loads NumPy
@@ -256,10 +263,10 @@ def _for_prompt(
         conversation.miss(job)
     handed = _handed_over(offer, conversation, job.setting, is_briefed=bool(briefing_bytes))
     conversation.prompts += 1
-    return *handed, round(fit, 3)
+    return handed._replace(fit=round(fit, 3))
 
 
-def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> _Composed:
+def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> Composed:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
     at_calls = Conversation(given=conversation.given_at_calls, compacted_ns=conversation.compacted_ns)
     offer = _offer(call, job.setting, at_calls, worktree)
@@ -269,7 +276,7 @@ def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigg
     _brief_on_entering(offer, conversation, job.setting)
     handed = _handed_over(offer, conversation, job.setting, is_briefed=False)
     conversation.given.update(corrected)
-    return *handed, 0.0
+    return handed
 
 
 def _add_for_action(offer: Offer, trigger: Trigger, had: set[str]) -> dict[str, Any]:
@@ -367,7 +374,7 @@ def _offer(
     return Offer(call, Corpus(call, spaces, CURRENT), workspace, conversation, prompt)
 
 
-def _handed_over(offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool) -> tuple[str, list[str]]:
+def _handed_over(offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool) -> Composed:
     from ..reminding.changes import states_of  # loads NumPy
 
     if (call := offer.call).session:

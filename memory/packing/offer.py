@@ -11,11 +11,12 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
-from ..activity.conversations import Conversation
+from ..activity.conversations import Composed, Conversation
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Checked, Correction, Corrector
 from ..model.headings import own_text
 from ..outputs import Found
+from ..response import Given
 from ..selecting.corpus import Corpus
 from ..selecting.workspace import Workspace
 from ..text.secrets import safe_to_quote
@@ -296,7 +297,7 @@ class Offer(Packer):
         """Return whether the conversation was asked for a rule about one of some prompts."""
         return not ids.isdisjoint(self._conversation.asked_about)
 
-    def hand_over(self) -> tuple[str, list[str]]:
+    def hand_over(self) -> Composed:
         """Count the memories as given, and return the text and their ids."""
         check_cancelled()  # after its time limit, no hook waits for the text
         for id, (correction, _) in self.footer.corrections.items():
@@ -307,12 +308,12 @@ class Offer(Packer):
         for conversation, said in (*self._earlier, (self._conversation, set(self._given))):
             conversation.given.update(said - counted - self._guessed)
             counted = said
-        given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
-        if self.told:  # other prompts stay unrecorded
-            self.call.given = given
+        texts = [(id, text) for id, text in self._given.items() if text]
         lines = self.lines()
-        self.call.why, self.call.given_bytes = self._why, sum(map(size_bytes, lines))
-        return "\n".join(lines), [id for id, _ in given]
+        given = None
+        if self.told:  # other prompts stay unrecorded
+            given = Given(texts, self._why, size_bytes=sum(map(size_bytes, lines)))
+        return Composed("\n".join(lines), [id for id, _ in texts], given)
 
 
 def _overruling(rule: Found, later: Mapping[str, Sequence[Found]]) -> list[Line]:

@@ -23,6 +23,7 @@ from ..model.headings import heading_of, is_note
 from ..model.reach import REACH, applies, name_under_this_home, reach_at
 from ..model.status import has_status
 from ..outputs import Found, Quote
+from ..response import Response
 
 if TYPE_CHECKING:
     from ..selecting.corpus import Passage
@@ -51,7 +52,7 @@ def find(
     skip: int = 0,
     as_turns: bool = False,
     extend: Callable[..., list[Hit]] | None = None,
-) -> list[Found]:
+) -> Response[list[Found]]:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from .searching import recall
@@ -59,11 +60,12 @@ def find(
     lap = call.context.profile and call.context.profile.stopwatch()
     recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns, extend=extend)
     found = shown(call, recalled.fit, recalled.explained(recalled.hits[skip:])) if recalled.fit >= fit_min else []
+    missing = 0
     if as_turns and recalled.missing and len(found) == count:
-        call.missing = recalled.missing.count(_quoted_ids(recalled.hits), STANDARD_HITS)
+        missing = recalled.missing.count(_quoted_ids(recalled.hits), STANDARD_HITS)
     if lap:
         lap("ReadMemories", len(found))
-    return found
+    return Response(found, missing=missing)
 
 
 def _quoted_ids(hits: list[Hit]) -> set[str]:

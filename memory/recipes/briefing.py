@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from memoradb.core.attributes import cached_property
 from memoradb.core.printable import printable
 
+from ..activity.conversations import Composed
 from ..local_time import local
 from ..model.visibility import count_hidden
 from ..outputs import Found
@@ -23,6 +24,7 @@ from ..packing.recipe import Recipe, Step, leaving, share, share_of_rest
 from ..reminding.actions import is_strict
 from ..reminding.earlier import EarlierThreads
 from ..reminding.standing import Part, Standing
+from ..response import Given
 from ..text.dates import date_of
 from ..text.secrets import without_secrets
 from ..writing.footnotes import STALE
@@ -198,8 +200,8 @@ BRIEFING: Final[Recipe[_Read]] = Recipe(
 )
 
 
-def rules_as_markdown(packer: Offer) -> tuple[str, list[str]]:
-    """Return the rules in force as a list for an instruction file, and their ids."""
+def rules_as_markdown(packer: Offer) -> Composed:
+    """Return the rules in force as a list for an instruction file."""
     rules = Standing(packer, approved_only=False).rules()
     lists = Lists(packer.call, is_discreet=True, stale=packer.workspace.stale)
     packer.add("", lists.around(Line(rule, rule.content) for rule in rules), math.inf)
@@ -213,8 +215,9 @@ def rules_as_markdown(packer: Offer) -> tuple[str, list[str]]:
             if len(entry.items) < entry.total:
                 items += f"\n- {CUT}"
             lines.append(f"{_bullet(entry.heading)}\n{indent(items, '  ')}" if entry.heading else items)
-    given = {memory.id: memory for memory in packer.call.giving(packer.memories)}
-    return "\n".join(lines), list(given)
+    memories = packer.memories
+    ids = list(dict.fromkeys(memory.id for memory in memories))
+    return Composed("\n".join(lines), ids, Given.of(memories))
 
 
 def _bullet(text: str, keeps_lines: bool = True) -> str:

@@ -33,6 +33,7 @@ from ..ranking.missing import Missing
 from ..ranking.ranking import Recalled
 from ..ranking.searching import recall
 from ..ranking.small_talk import SHORT_MAX
+from ..response import Given, Response
 from ..schema import CLEAR_FIT, CURRENT
 from ..search.branches import Branch
 from ..selecting.corpus import Corpus
@@ -84,7 +85,7 @@ _SECTION_WORDS: Final = 12
 
 def context_of(
     call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any], *, recent: bool
-) -> Context:
+) -> Response[Context]:
     """Fill ``words_max`` words with what is known about a task."""
     count = max(1, min(_MATCHES, words_max // _WORDS_MIN), words_max // _WORDS_USUAL)
     lap = call.context.profile and call.context.profile.stopwatch()
@@ -107,7 +108,7 @@ def context_of(
     ]
     fit = matches[0].fit if matches else 0.0
     if not (matches or always or recent):
-        return Context("", [], 0, 0, fit)
+        return Response(Context("", [], 0, 0, fit))
 
     heading = _HEADING if fit >= CLEAR_FIT or always else _PERHAPS_HEADING
     if words_max < _HEADING_WORDS_MIN:
@@ -124,11 +125,12 @@ def context_of(
     read = _Read(call, task, selection, words_max, packer, heading, *sources)
     CONTEXT.run(read)
     given = {memory.id: memory for memory in packer.memories}
-    call.giving(list(given.values()))
+    record = Given.of(list(given.values()))
     quoted = recalled.explained([hit for hit in recalled.hits if hit.passage.id in given])
-    call.why |= {hit.passage.id: hit.why for hit in quoted if hit.passage.id in matched}
+    why = record.why | {hit.passage.id: hit.why for hit in quoted if hit.passage.id in matched}
     text = "\n".join(packer.lines())
-    return Context(text, list(given), len(text.split()), packer.left_out("matches"), fit, read.missing_count)
+    result = Context(text, list(given), len(text.split()), packer.left_out("matches"), fit, read.missing_count)
+    return Response(result, replace(record, why=why))
 
 
 def _listed(call: Call, task: str, count: int, selection: Mapping[str, Any]) -> Recalled | None:

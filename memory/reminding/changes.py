@@ -61,11 +61,13 @@ def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
     return states
 
 
-def note_recalled(call: Call, session: str | None, spaces: Sequence[str], projects: Sequence[str]) -> None:
+def note_recalled(
+    call: Call, ids: Sequence[str], session: str | None, spaces: Sequence[str], projects: Sequence[str]
+) -> None:
     """Count what a model has recalled as known to its session, if it can be told which one that is."""
     call.session = session or working_session(call, spaces, projects)
-    if call.session and call.given:
-        call.known = states_of(call, [id for id, _ in call.given])
+    if call.session:
+        call.known = states_of(call, ids)
         call.conversation(call.session).known.update(call.known)
 
 

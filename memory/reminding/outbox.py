@@ -35,11 +35,13 @@ class Outbox:
     def prepare(self, job: Job, event: str | None = None) -> None:
         """Compute an answer, and keep it. ``event`` is the one with which it would be on time."""
         call, before = self._call.fresh(), self._conversation.progress()
-        text, ids, _ = job.compose(call, self._conversation, job)
-        asked = call.as_asked(job.operation, job.inputs, job.time_ns)
-        if text:
+        composed = job.compose(call, self._conversation, job)
+        asked = call.as_asked(job.operation, job.inputs, composed.given, job.time_ns)
+        if composed.text:
             basis = self._basis(call.known)
-            answer = Answer(job, text, ids, call.known, asked, before, basis, call.context.now_ns, event)
+            answer = Answer(
+                job, composed.text, composed.ids, call.known, asked, before, basis, call.context.now_ns, event
+            )
             answer.has_briefing = self._conversation.is_briefed and not before.is_briefed
             self._conversation.outbox[id(answer)] = answer
         elif asked:

@@ -19,15 +19,21 @@ LEFT_OUT: Final = "[left out: it has text that was taken back]"
 _TURN: Final = ("in_reply_to", "reply", "follow_up")
 
 
-def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any]) -> None:
+def correct_results(
+    call: Call, results: Sequence[Any], *, question: str | None, metadata: Mapping[str, Any] | None
+) -> list[tuple[str, str]]:
     """Attach corrections to each memory in the results of any operation.
 
     They go into ``repeats``, ``successor`` and ``outdated_by``. Without a ``successor``, a model gets them in the text.
+
+    Returns:
+        The id and text of each ``successor``.
     """
     quoting = (result for result in _quoting(results) if call.is_by_model or hasattr(result, "repeats"))
     if (first := next(quoting, None)) is None or not may_need_corrections(call):
-        return
-    corrector = Corrector(call, inputs.get("question"), metadata=inputs.get("metadata"))
+        return []
+    corrector = Corrector(call, question, metadata=metadata)
+    successors: list[tuple[str, str]] = []
     for result in (first, *quoting):
         field = _text_field(result)
         text = getattr(result, field)
@@ -38,21 +44,27 @@ def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any
             force_setattr(result, field, LEFT_OUT)
         elif isinstance(result, Found):
             _set_successor(corrector, result, is_person=call.is_by_window)
-            if result.successor and call.given and result.successor.id not in dict(call.given):
-                call.given.append((result.successor.id, result.successor.content))
+            if result.successor:
+                successors.append((result.successor.id, result.successor.content))
         elif call.is_by_model:
             force_setattr(result, field, with_corrections(result.id, text, checked.corrections))
+    return successors
 
 
-def mark_stale(call: Call, results: Sequence[Any], inputs: Mapping[str, Any]) -> None:
-    """Set ``stale`` of each stale memory in the results of any operation. Without it, a model gets it in the text."""
+def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    """Set ``stale`` of each stale memory in the results of any operation. Without it, a model gets it in the text.
+
+    Returns:
+        The id and text of each changed source that a mark quotes.
+    """
     index, view = StaleIndex(call), call.unguarded.context.view
     memories = list(_quoting(results))
     for found in [memory for memory in memories if isinstance(memory, Found)]:
         memories += _quoting([found.section, *(getattr(found, name) for name in _TURN)])
     if not (stale := [memory for memory in memories if slot_of(view, memory.id) in index]):
-        return
-    corrector, given = Corrector(call, metadata=inputs.get("metadata")), dict(call.given or ())
+        return []
+    corrector = Corrector(call, metadata=metadata)
+    sources: list[tuple[str, str]] = []
     for memory in stale:
         if getattr(memory, "stale", None) or hasattr(memory, "because"):  # `why` and `stale` say it themselves
             continue
@@ -65,10 +77,8 @@ def mark_stale(call: Call, results: Sequence[Any], inputs: Mapping[str, Any]) ->
             force_setattr(memory, field, f"{getattr(memory, field)}\n{mark}")
         else:
             continue
-        for source in evidence:
-            given.setdefault(source.id, source.text)
-    if call.given:
-        call.given = list(given.items())
+        sources += [(source.id, source.text) for source in evidence]
+    return sources
 
 
 def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> None:
