@@ -54,6 +54,9 @@ FINGERPRINT: Final = "\x1f"
 MODEL_TOOL: Final = "mcp"
 """The ``tool`` with which a model's statement starts, also between members. Its operation records its own name."""
 
+UNSPECIFIED: Final = "unspecified"
+"""What a model gives for an enum that it does not need. Some providers refuse an enum with an empty string."""
+
 WINDOW_TOOL: Final = "window"
 """The ``tool`` with which the window's statements start."""
 

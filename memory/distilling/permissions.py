@@ -26,7 +26,7 @@ def why_it_waits(permits: object, *, must_declare: bool) -> str | None:
     if permits:
         return f"{WAITS}, since it permits something."
     if must_declare and permits is not False:
-        return f"{WAITS}, since `permits` was not given."
+        return f"{WAITS}, since `permits` was not given. A tool calls it `permission`."
     return None
 
 

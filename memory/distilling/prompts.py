@@ -34,6 +34,9 @@ _CUES: Final = """\
 the occasions on which it will matter."""
 _PERMITS: Final = """\
 - "permits": true if it lets the assistant push, deploy, delete, send or pay without being asked, and else false."""
+_PERMISSION: Final = """\
+- "permission": granted if it lets the assistant push, deploy, delete, send or pay without being asked, else none."""
+"""The same in the form that the tools list."""
 _FACTS: Final = f"""\
 {OPENING}
 Pick from a conversation what will still be useful in a month: facts about the people and their work, their \
@@ -78,11 +81,11 @@ Write each rule as one short sentence in the user's language that is clear on it
 prompt repeats a rule in force, put that rule's id where its text would go, and give no cues. \
 Never give a rule that the user has removed.
 A habit is no permission. Say how a thing is done when the user asks for it, and not that it may be done unasked."""
-_OF_RULE: Final = f"""\
+_OF_RULE: Final = """\
 - "type": decision, or preference for a matter of taste.
 - "cues": about eight, with commas between them: the commands (such as git commit) and paths (such as docs/) at which \
 the rule applies, and words of the requests that it bears on.
-{_PERMITS}
+{permission}
 - "importance": high for the few rules that matter in every session whatever its task, such as what must never be \
 done unasked. Otherwise medium: such a rule may be given only when its cues come up.
 - "supersedes": only if it replaces or contradicts rules in force, their ids."""
@@ -98,14 +101,14 @@ Use no tools, and answer with JSON alone: {{"memories": [...]}}, with one entry 
 - "messages": the numbers of the prompts that it rests on.
 - "quote": a phrase copied exactly from the text of one of these.
 - "text": the rule.
-{_OF_RULE}"""
+{_OF_RULE.format(permission=_PERMITS)}"""
 _LEARN: Final = f"{ASKING} learn the user's rules from this batch."
 _LEARNING_BY_TOOL: Final = f"""\
 {_RULES}
 Call store_memory once for each rule, at most {PROPOSALS_MAX} times, with:
 - "content": the text of the rule. It will apply where these prompts were typed, whatever its type.
 - "based_on": the ids of the prompts that it rests on.
-{_OF_RULE}"""
+{_OF_RULE.format(permission=_PERMISSION)}"""
 _REPORT: Final = "tell the user in a few lines what you stored, and what waits for their approval."
 _PREVIEW: Final = f"""\
 {ASKING} learn nothing from this preview. The batch is not used up, so store no rule for it.

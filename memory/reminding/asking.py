@@ -35,8 +35,8 @@ AT_START: Final = (
     f"{ASKING} respect the user's remembered rules and preferences."
     " When the user contradicts a memory, correct it with update_memory, or supersede it if it was true before."
     " When the user says how they want work done, even in passing, store that as a preference, with its"
-    " commands as cues, permits=true if it lets you act unasked,"
-    " and everywhere=false unless it concerns all their projects."
+    " commands as cues, permission=granted if it lets you act unasked,"
+    " and scope=project unless it concerns all their projects."
 )
 WHY: Final = "you said this again, so the assistant was asked for a rule"
 LINE_CHARACTERS_MAX: Final = 350
@@ -47,7 +47,7 @@ IN_VAIN_MAX, IN_VAIN_DAYS = 4, 14
 
 _LINE: Final = (
     ASKING + " said in {sessions} earlier sessions too, last on {day}: {quote}."
-    " If it is how the user wants work done, store a rule based_on {id}, with permits=false."
+    " If it is how the user wants work done, store a rule based_on {id}, with permission=none."
     " A habit never permits pushing, deploying, deleting, sending or paying unasked."
 )
 _PLAIN_QUESTION: Final = re.compile(

@@ -12,6 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
+from memoradb.core.origin import UNSPECIFIED
+
 from ..model.typed import PASTED, typed
 from .redacting import has_private
 
@@ -101,7 +103,7 @@ _UNTRUE: Final = re.compile(
     re.VERBOSE,
 )
 """Matches after ``_COMMAND``, if the same command or call says that what it removes is not true."""
-_UNWANTED: Final = re.compile(r"\b(?:hide|erase|do-not-keep|keep[_-]out)\b")
+_UNWANTED: Final = re.compile(rf"""\b(?:hide|erase|do-not-keep|keep[_-]out(?![\\'"\s:=]+{UNSPECIFIED}))\b""")
 _KEEP_OUT: Final = re.compile(r"""keep[_-]out[\\'"\s:=,]+(turn|previous|session)\b""")
 
 
@@ -180,7 +182,7 @@ def fields_of(arguments: Any) -> Mapping[str, Any]:
 def _says_untrue(fields: Mapping[str, Any]) -> bool:
     """Return whether the inputs of a forgetting tool say that the memory is wrong or outdated, and no more."""
     inputs = inputs_in(fields)
-    if inputs.get("keep_out"):
+    if inputs.get("keep_out") and inputs["keep_out"] != UNSPECIFIED:
         return False
     if not inputs.get("mode"):
         return inputs.get("wrong") is True

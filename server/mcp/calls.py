@@ -12,6 +12,7 @@ from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import Origin
 from memoradb.core.repository import Place
+from memoradb.core.spaces import DEFAULT_SPACE, Spaces
 from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.fields import read
 from memoradb.memory.graph.projects import PRESENT_NAMES
@@ -32,6 +33,7 @@ from ..session import Session, at_owner
 from .arguments import as_meant
 from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
+from .forms import unlisted_inputs
 from .replies import ROOM, first_part, model_value, shortened
 
 NOTHING_FOUND: Final = (
@@ -71,7 +73,7 @@ async def call(
     Raises:
         MemoraDBError: the call failed.
     """
-    arguments = as_meant(tool.input_schema, arguments)
+    arguments = as_meant(tool.input_schema, arguments, _may_name_default_space(session, tool))
     if tool is REMIND:
         if isinstance(prompt := arguments.get("prompt"), str):
             arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt, "claude-code"))}
@@ -87,6 +89,15 @@ async def call(
     if tool.operation == "store":  # a project is followed only once it has memories
         await follow(session, place, "stored")
     return reply
+
+
+def _may_name_default_space(session: Session, tool: Tool) -> bool:
+    """Return whether ``space: ""`` chooses the default space, and is no placeholder."""
+    rights = session.spaces or Spaces()
+    if not tool.writes:
+        return DEFAULT_SPACE in rights.read
+    # Naming the home is needless, and the text would not reinforce an equal one that was stored without a space.
+    return DEFAULT_SPACE in rights.write and rights.home != DEFAULT_SPACE
 
 
 async def guard(session: Session) -> None:
@@ -148,7 +159,8 @@ def _here(operation: Operation[..., Any], place: Place) -> dict[str, Any]:
 def _inputs(tool: Tool, arguments: Mapping[str, Any], place: Place) -> dict[str, Any]:
     """Return the inputs of a tool's operation, or raise ``ArgumentError`` for one that the tool does not have."""
     operation, offered = OPERATIONS[tool.operation], tool.input_schema["properties"]
-    operation.check_names(arguments, offered)
+    unlisted = unlisted_inputs(tool.input_schema)
+    operation.check_names({name: value for name, value in arguments.items() if name not in unlisted}, offered)
     given = {**arguments, **_here(operation, place)}
     if isinstance(items := given.get("items"), list):
         given["items"] = [item | {"project": place.project} if isinstance(item, dict) else item for item in items]

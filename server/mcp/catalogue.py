@@ -14,6 +14,7 @@ from memoradb.core.limits import MCP_ROWS_MAX
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operations.remind import remind
 
+from .forms import listed_schema
 from .relay import Client
 
 INSTRUCTIONS: Final = (
@@ -91,7 +92,7 @@ QUERY: Final = Tool(
             "parameters": {"type": "object", "description": "Values for the $names in the statement."},
             "limit": {
                 "type": "integer",
-                "minimum": 1,
+                "minimum": 0,
                 "maximum": MCP_ROWS_MAX,
                 "default": 100,
                 "description": "Maximum number of rows.",
@@ -99,7 +100,7 @@ QUERY: Final = Tool(
             SKIP: {"type": "integer", "minimum": 0, "default": 0, "description": "Number of rows to skip."},
             "timeout_ms": {
                 "type": "integer",
-                "minimum": 1,
+                "minimum": 0,
                 "default": TIMEOUT_MS,
                 "description": "Timeout in milliseconds.",
             },
@@ -126,6 +127,8 @@ def _offered(schema: dict[str, Any], writes: bool) -> dict[str, Any]:
     inputs = {name: one for name, one in schema["properties"].items() if name not in INTERNAL}
     if writes:
         inputs.pop("project", None)
+    elif "project" in inputs:  # in a tool, the empty name does not select the global memories
+        inputs["project"] = inputs["project"] | {"description": "Only memories of this project."}
     if "items" in inputs:
         inputs["items"]["items"] = _offered(inputs["items"]["items"], writes)
     return schema | {"properties": inputs}
@@ -135,7 +138,7 @@ REMIND: Final = Tool(
     "remind",
     "Remind (for hooks)",
     f"For the client's prompt hook; call recall_memories instead. {remind.summary}",
-    _offered(remind.input_schema(), writes=False),
+    listed_schema(remind.name, _offered(remind.input_schema(), writes=False)),
     {"type": "object", "properties": {"hookSpecificOutput": {"type": "object", "description": "The hook's reply."}}},
 )
 
@@ -263,7 +266,8 @@ def instructions_of(client: Client) -> str:
 def _tool(name: str, named: _Named) -> Tool:
     """Build the tool for a memory operation, adding the pagination fields to its schemas."""
     operation = OPERATIONS[name]
-    inputs, outputs = _offered(operation.input_schema(), operation.writes), operation.output_schema()
+    inputs = listed_schema(name, _offered(operation.input_schema(), operation.writes))
+    outputs = operation.output_schema()
     if operation.is_list and not operation.writes:
         inputs["properties"].setdefault(SKIP, {"type": "integer", "minimum": 0, "description": "Results to skip."})
     outputs["properties"].update(PARTS)

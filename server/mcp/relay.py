@@ -171,7 +171,7 @@ class Relay:
 
 def _limit_ms(request: Any) -> int | None:
     match request:
-        case {"params": {"arguments": {"timeout_ms": int(limit)}}} if 0 <= limit < 1 << 63:
+        case {"params": {"arguments": {"timeout_ms": int(limit)}}} if 0 < limit < 1 << 63:  # 0 means none
             return limit
     return None
 

@@ -9,6 +9,7 @@ import click
 import memoradb
 from memoradb.cli.main import commands
 from memoradb.server.mcp.catalogue import tools_of
+from memoradb.server.mcp.forms import unlisted_inputs
 from memoradb.server.mcp.relay import Client
 
 PROMISED = set(Path(__file__).with_name("names.txt").read_text("utf-8").splitlines())
@@ -35,7 +36,8 @@ def memql_names(db):
 def tool_names():
     for tool in tools_of(Client("all")):
         yield f"tool {tool.name}"
-        yield from (f"tool {tool.name}({name})" for name in tool.input_schema["properties"])
+        accepted = tool.input_schema["properties"] | unlisted_inputs(tool.input_schema)
+        yield from (f"tool {tool.name}({name})" for name in accepted)
 
 
 def is_command(line):

@@ -15,6 +15,8 @@ UNTRUE = [
     ("Bash", {"command": "memoradb memory forget 01 02 retract 'It is 6655'"}),
     ("Bash", {"command": "memoradb forget 01 --mode archive"}),
     ("exec", 'await tools.mcp__memoradb__forget_memory({ids: ["01"], wrong: true})'),
+    ("forget_memory", {"ids": ["01"], "wrong": True, "keep_out": "unspecified", "reason": ""}),
+    ("exec", 'await tools.mcp__memoradb__forget_memory({ids: ["01"], wrong: true, keep_out: "unspecified"})'),
 ]
 UNWANTED_OR_UNCLEAR = [
     ("forget_memory", {"ids": ["01"]}),

@@ -93,7 +93,7 @@ async def _queries(client: Any) -> None:
     assert "^^^^^" in wrong
     assert "`person`" in wrong
     assert "TransactionTimedOut" in await refused(client, "query", query=LONG, timeout_ms=30)
-    assert "from 1 to 1000" in await refused(client, "query", query="RETURN 1", limit=0)
+    assert "from 1 to 1000" in await refused(client, "query", query="RETURN 1", limit=1001)
     assert "Did you mean `limit`?" in await refused(client, "query", query="RETURN 1", limits=1)
     assert "Did you mean `query`?" in await refused(client, "quer")
     assert (await call(client, "query", query="EXPLAIN CREATE (:Person)"))["columns"] == ["plan"]

@@ -4,6 +4,7 @@ import pytest
 
 from memoradb.server.mcp.arguments import as_meant
 from memoradb.server.mcp.catalogue import tools_of
+from memoradb.server.mcp.forms import CLEAR, FORMS
 from memoradb.server.mcp.relay import Client
 
 
@@ -14,6 +15,8 @@ def test_each_input_of_each_tool(tools):
         for name, own in schema["properties"].items():
             is_kept = name in schema.get("required", ()) or name == "space"
             assert as_meant(schema, {name: ""}) == ({name: ""} if is_kept else {})
+            if name in (*FORMS, CLEAR):  # they have other names afterwards
+                continue
             assert as_meant(schema, {name: '["a"]'}) == {name: ["a"] if own["type"] == "array" else '["a"]'}
             assert as_meant(schema, {name: "[draft] a", "unknown": ""}) == {name: "[draft] a", "unknown": ""}
 

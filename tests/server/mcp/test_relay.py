@@ -173,3 +173,9 @@ def test_refused_requests_are_answered_once_and_reach_no_later_server():
     messages = [json.loads(answer)["error"]["message"] for answer in relay.refuse("It is stopped.")]
     assert "may have done it" in messages[0] and messages[1:] == ["It is stopped."] * 2
     assert not relay.waits and relay.to_new_server() == [CLIENT.line]
+
+
+def test_a_timeout_of_zero_is_a_placeholder_and_no_limit():
+    relay = Relay(CLIENT)
+    relay.from_client(line(1, "tools/call", params={"arguments": {"timeout_ms": 0}}), 0)
+    assert relay.limit_ms is None
