@@ -137,6 +137,7 @@ class BatchedRun:
         options = replace(self._options, read_only=overlay is None)
         context = self._engine.context(view, self._parameters, options, overlay, self._profile, self._reader)
         del view  # a snapshot retains the undo of all later commits
+        context.parameter_columns = self._plan.parameter_columns_for(self._parameters, options.is_subquery)
         context.position, context.memo[STAGE_OUTPUT] = self._engine.storage.position, self._replay
         if self._reader is not None:
             context.now_ns = self._reader.now_ns
@@ -262,7 +263,7 @@ def _groups(batches: Iterable[Batch], size: int, context: Context, exact: bool =
             start = 0
             while start < batch.length:
                 group.append(piece := batch.slice(start, min(batch.length, start + room)))
-                memory.add(batch_bytes(piece))
+                memory.add(batch_bytes(piece, context.parameter_columns))
                 start, room = start + piece.length, room - piece.length
                 if not room or (not exact and memory.crowded):
                     yield group
@@ -282,6 +283,6 @@ def _buffered(batches: Iterable[Batch], context: Context) -> Callable[[], Iterab
         if rest or memory.crowded:
             rest.append(spill.write(batch))
         else:
-            memory.add(batch_bytes(batch))
+            memory.add(batch_bytes(batch, context.parameter_columns))
             held.append(batch)
     return lambda: chain(held, spill.read_all(rest))

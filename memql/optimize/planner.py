@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from memoradb.core.columns import ListColumn
 from memoradb.core.steps import StepSize
 from memoradb.core.values import Value
 from memoradb.storage.view import Fact, GraphView
@@ -15,7 +16,9 @@ from ..compiled.tier import SWITCH, Tier, is_point
 from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..exec.runtime.operator import Operator
+from ..exec.runtime.turns import holds_elements
 from ..plan.assumptions import Assumption
+from ..plan.definitions import Definitions
 from ..plan.logical import LogicalPlan
 from ..plan.memo import remembering
 from ..plan.nodes import LogicalNode
@@ -88,6 +91,8 @@ class PhysicalPlan(Struct, frozen=True):
     probes: tuple[Probe, ...] = ()
     """The estimates that tell whether the plan suits other values; empty if it suits all."""
     assumptions: tuple[Assumption, ...] = ()
+    parameter_columns: frozenset[str] = frozenset()
+    """In a statement that writes, the columns that hold only parts of the parameters."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
@@ -95,6 +100,12 @@ class PhysicalPlan(Struct, frozen=True):
     def cost_ns(self) -> float:
         """The estimated cost of a run."""
         return _cost_ns(self.root)
+
+    def parameter_columns_for(self, parameters: Mapping[str, Value], is_subquery: bool) -> frozenset[str]:
+        """Return ``Context.parameter_columns``. A client cannot pass graph elements, but a procedure's subquery can."""
+        if is_subquery and holds_elements(ListColumn(list(parameters.values()))):
+            return frozenset()
+        return self.parameter_columns
 
     def replanned(
         self, view: GraphView, parameters: Mapping[str, Value], corrections: Mapping[str, float], use_facts: bool = True
@@ -185,6 +196,7 @@ def plan(
     root = plan_physical(rewritten, catalog)
     tier = _tier_of(logical, root, catalog)
     rules += tuple(sorted(catalog.used))
+    loads_parameters = bool(logical.parameters) and not logical.read_only and not tier.is_point
     return PhysicalPlan(
         logical,
         rewritten,
@@ -197,6 +209,7 @@ def plan(
         costs,
         pinned=catalog.pinned,
         assumptions=tuple(catalog.assumptions),
+        parameter_columns=Definitions(rewritten).parameter_columns() if loads_parameters else frozenset(),
         runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
         probes=probes_of(catalog, logical.parameters, _cost_ns(root))

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cache
 
 from memoradb.storage.view import Element
 
 from . import nodes
-from .expr import Expr, Variable, subqueries_in
+from .expr import Call, Expr, Parameter, Property, Variable, subqueries_in
 from .nodes import LogicalNode
 from .pattern import hop_ends, hop_of
 from .properties import expressions_of, writes
@@ -26,6 +27,8 @@ class Definitions:
         """The argument of each ``collect``."""
         self.unwound: dict[str, Expr] = {}
         """The list of each UNWIND that does not just undo a ``collect``."""
+        self._iterated: dict[str, Expr] = {}
+        """The list of each FOREACH."""
         self._add(root)
         if writes(root):
             self.elements.clear()  # reading a deleted element fails
@@ -37,6 +40,26 @@ class Definitions:
                 return self.element(other)
             case _:
                 return self.elements.get(name)
+
+    def parameter_columns(self) -> frozenset[str]:
+        """Return the columns whose values are parameters, or items and entries of them."""
+        lists = self.unwound | self._iterated
+
+        @cache
+        def is_column(name: str) -> bool:
+            sources = [lists[name]] if name in lists else self.expressions.get(name, [])
+            return bool(sources) and all(map(is_part, sources))
+
+        def is_part(expr: Expr) -> bool:
+            match expr:
+                case Variable(name):
+                    return is_column(name)
+                case Property(whole) | Call("index", (whole, _)):
+                    return is_part(whole)
+                case _:
+                    return isinstance(expr, Parameter)
+
+        return frozenset(filter(is_column, (*lists, *self.expressions)))
 
     def _add(self, node: LogicalNode) -> None:
         for child in children(node):
@@ -62,6 +85,8 @@ class Definitions:
                 self._define(((variable, self.collected[source]),))
             case nodes.Unwind(_, source, variable):
                 self.unwound[variable] = source
+            case nodes.Foreach(_, variable, source):
+                self._iterated[variable] = source
             case _:
                 pass
 

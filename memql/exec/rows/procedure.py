@@ -24,7 +24,7 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.lookahead import Lookahead, LooksAhead, Step
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
-from ..runtime.turns import holds_elements, single_rows
+from ..runtime.turns import columns_with_elements, single_rows
 
 CALLS_MAX: Final = 4_096
 """The number of calls that are made together, between two checks for cancellation."""
@@ -122,7 +122,7 @@ class ProcedureCall(LooksAhead):
     def _pieces(self, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the input in pieces whose arguments can be evaluated together."""
         for batch in unweighted(context.batches(self.input, frame.whole()), context):
-            if self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects):
+            if self.per_row or columns_with_elements(batch, self.subjects, context):
                 self._lookahead.run(batch, context)
                 yield from single_rows(batch)
             else:

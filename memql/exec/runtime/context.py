@@ -203,6 +203,9 @@ class Context:
     """The smaller batches into which the output of some operators is cut; see ``batch_size``."""
     step_sizes: dict[Operator, StepSize] | None = field(default=None, init=False, repr=False)
     """The sizes to which the output of operators is cut while other clients wait. All runs of a plan share them."""
+    parameter_columns: frozenset[str] = field(default=frozenset(), init=False, repr=False)
+    """The columns that hold only parts of the parameters. They have no graph elements, and their memory is the
+    caller's, so operators need not look into them."""
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)

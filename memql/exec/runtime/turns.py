@@ -29,6 +29,8 @@ from memoradb.core.columns import (
 from memoradb.core.pieces import ITEMS
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 
+from .context import Context
+
 _ELEMENTS: Final = frozenset((NodeRef, RelationshipRef, PathRef))
 
 
@@ -88,6 +90,11 @@ def _turn_numbers(parts: Sequence[IntArray]) -> IntArray:
         for code in row:
             free[code] = number + 1
     return np.array(numbers, np.int64)
+
+
+def columns_with_elements(batch: Batch, names: Iterable[str], context: Context) -> list[str]:
+    """Return those of the columns ``names`` that contain a graph element."""
+    return [name for name in names if name not in context.parameter_columns and holds_elements(batch.columns[name])]
 
 
 def holds_elements(column: Column) -> bool:

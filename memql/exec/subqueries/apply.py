@@ -27,7 +27,7 @@ from ..runtime.deferred_errors import prefixed
 from ..runtime.lookahead import Lookahead, inner_lookahead, is_repeatable
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
-from ..runtime.turns import holds_elements, single_rows
+from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
 from .independence import Independence, RunRows
 from .output_slices import OutputSlices
@@ -75,7 +75,7 @@ class Apply(Operator):
         for batch in unweighted(outer, context) if self.updating else outer:
             if self.updating and self._lookahead.is_needed(context):
                 self._lookahead.run_inside(self.inner, (batch,), self.arguments, context)
-            for piece in self._pieces(batch, slices):
+            for piece in self._pieces(batch, slices, context):
                 if self.updating:
                     yield from _updated(self, piece, run_rows, context)
                     continue
@@ -91,12 +91,12 @@ class Apply(Operator):
                 slices.caused(piece.length, sum(b.length for b in found))
                 yield from found
 
-    def _pieces(self, batch: Batch, slices: OutputSlices) -> Iterable[Batch]:
+    def _pieces(self, batch: Batch, slices: OutputSlices, context: Context) -> Iterable[Batch]:
         if self.per_row:
             return single_rows(batch)
         if self.independence is None:
             return slices.of(batch)
-        return chain.from_iterable(map(slices.of, self.independence.pieces(batch)))
+        return chain.from_iterable(map(slices.of, self.independence.pieces(batch, context)))
 
     def _joined(self, piece: Batch, context: Context, stream: bool) -> Iterator[Batch]:
         start = argument_frame(piece, self.arguments)
@@ -133,7 +133,7 @@ class Apply(Operator):
         held: list[Batch] = []
         with context.held() as memory:
             for batch in inner:
-                memory.add(batch_bytes(batch))
+                memory.add(batch_bytes(batch, context.parameter_columns))
                 held.append(batch)
             if not held:
                 if self.kind is ApplyKind.OPTIONAL:
@@ -211,7 +211,7 @@ class Foreach(Operator):
         for batch in unweighted(context.batches(self.input, frame.whole()), context):
             if self._lookahead.is_needed(context) and is_repeatable(self.source, context):
                 self._lookahead.run_inside(self.inner, all_elements(batch), self.arguments, context)
-            one_by_one = self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects)
+            one_by_one = self.per_row or columns_with_elements(batch, self.subjects, context)
             for piece in single_rows(batch) if one_by_one else (batch,):
                 context.check()
                 for rows in prefixed(piece, with_lists):
@@ -227,7 +227,7 @@ class Foreach(Operator):
             return ()
 
         for rows in self._elements(batch, 1 if self.per_row else context.rows_max, context):
-            for piece in (rows,) if self.independence is None else self.independence.pieces(rows):
+            for piece in (rows,) if self.independence is None else self.independence.pieces(rows, context):
                 for _ in _updated(self, piece, run_rows, context):
                     pass
 

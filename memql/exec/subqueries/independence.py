@@ -14,7 +14,7 @@ from memoradb.core.batch import Batch
 from ...kernels.grouping import group_rows
 from ..runtime.context import Context
 from ..runtime.operator import Operator
-from ..runtime.turns import holds_elements, single_rows
+from ..runtime.turns import columns_with_elements, single_rows
 
 RunRows: TypeAlias = Callable[[Batch], Iterable[Batch]]
 """Runs an inner plan once for some outer rows, and returns the output of its clause."""
@@ -30,11 +30,11 @@ class Independence(Struct, frozen=True):
     speculate: Callable[[Operator, Batch, RunRows, Context], Iterable[Batch]] | None = None
     """Runs the rows if their independence can be checked only afterwards; see ``writes.speculation``."""
 
-    def pieces(self, batch: Batch) -> Iterable[Batch]:
+    def pieces(self, batch: Batch, context: Context) -> Iterable[Batch]:
         """Cut ``batch`` into consecutive runs of rows that are independent."""
         if batch.length == 1:
             return (batch,)
-        if any(holds_elements(batch.columns[name]) for name in self.subjects):
+        if columns_with_elements(batch, self.subjects, context):
             return single_rows(batch)
         repeats = np.full(batch.length, -1)
         for names in self.owners:

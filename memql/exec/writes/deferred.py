@@ -137,7 +137,7 @@ def apply_in_order(pending: Sequence[PendingRows], context: Context) -> None:
         return
     for shape, batch in _scheduled(pending):
         for piece in in_pieces(iter((batch,)), context):
-            for turn in update_turns(piece, shape.items, shape.subjects):
+            for turn in update_turns(piece, shape.items, shape.subjects, context):
                 apply_items(turn, shape.effects, context)
 
 

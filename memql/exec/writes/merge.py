@@ -26,7 +26,7 @@ from ...plan.printer import show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.traversal import element_slots
-from ..runtime.turns import holds_elements, single_rows
+from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
@@ -200,7 +200,7 @@ class Merge(Operator):
         """Return each row's key and the rows that must start a new batch, or None to run row by row."""
         is_logged = log_of(self, context) is not None
         key_writes = () if is_logged else self.key_writes
-        if not is_logged and any(self._may_be_matched(batch.columns[name]) for name in self.subjects):
+        if not is_logged and self._reads_matches(batch, context):
             return None
         try:
             values = self._key_values(batch, context)
@@ -210,22 +210,27 @@ class Merge(Operator):
         except MemQLError:
             return None  # an earlier row may fail first, or the failing item may never run
         # A node has several labels, so it can match rows with other names. One name per row keeps new nodes apart.
-        if names and (changes or set(map(len, names[0])) != {1} or any(node.labels for node in self.nodes)):
+        if names and (set(map(len, names[0])) != {1} or any(node.labels for node in self.nodes)):
             return None
         self._warn_of_nan(values, context)
-        if names:
-            return list(zip(zipped([*values.values(), *ends], batch.length), chain(*names[0]), strict=True)), []
         keys = zipped([*values.values(), *ends], batch.length)
         if len(self.variables) > 1:
             return keys, self._pattern_cuts(batch, values, changes)
         outcomes = [zipped([*(values | changed).values(), *ends], batch.length) for changed in changes]
-        return keys, _element_cuts(keys, outcomes) if outcomes else []
+        cuts = _element_cuts(keys, outcomes) if outcomes else []  # whatever the names, since a node may have several
+        if names:
+            return list(zip(keys, chain(*names[0]), strict=True)), cuts
+        return keys, cuts
 
-    def _may_be_matched(self, column: Column) -> bool:
-        """Return whether ``column`` may hold an element that ON MATCH updates."""
-        if isinstance(column, TypedColumn) and column.kind == Kind.NODE:
-            return any(item.target == Variable(node.variable) for node in self.nodes for item in self.on_match)
-        return holds_elements(column)
+    def _reads_matches(self, batch: Batch, context: Context) -> bool:
+        """Return whether a column in ``subjects`` may hold an element that ON MATCH updates."""
+        for name in columns_with_elements(batch, self.subjects, context):
+            column = batch.columns[name]
+            if not (isinstance(column, TypedColumn) and column.kind == Kind.NODE):
+                return True
+            if any(item.target == Variable(node.variable) for node in self.nodes for item in self.on_match):
+                return True
+        return False
 
     def _ends(self, batch: Batch) -> list[list[Any]]:
         """Return the slots of the bound nodes, which are part of the key."""
@@ -270,8 +275,9 @@ class Merge(Operator):
         if self._updates_matches(context):
             # ON MATCH applies to every row except those that created an element.
             matched = np.flatnonzero(~is_first | hit.take(leader))
-            for turn in update_turns(out.take(matched), self.on_match, self.match_subjects) if len(matched) else ():
-                apply_items(turn, self._on_match, context)
+            if len(matched):
+                for turn in update_turns(out.take(matched), self.on_match, self.match_subjects, context):
+                    apply_items(turn, self._on_match, context)
         return out
 
     def _spread(

@@ -26,7 +26,7 @@ from ...kernels.compile import Evaluator
 from ..rows.union import Union
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Operator
-from ..runtime.turns import holds_elements, occurrences, single_rows
+from ..runtime.turns import columns_with_elements, occurrences, single_rows
 from ..runtime.write_log import WriteLog
 from ..subqueries.apply import Apply, Foreach
 from ..subqueries.independence import RunRows
@@ -116,7 +116,7 @@ class Speculation(Struct, frozen=True, eq=False):
             _check_keys(logged, context)
             pending: list[PendingRows] = []
             for part in _validated(logged, _creators(logged, logs.values()), context):
-                memory.add(batch_bytes(part.operands))
+                memory.add(batch_bytes(part.operands, context.parameter_columns))
                 pending.append(part)
             for group in self.groups:
                 if parts := [part for part in pending if part.shape in group]:
@@ -207,7 +207,7 @@ def _validated(logged: list[_Logged], creators: BoolArray, context: Context) -> 
     """Evaluate the operands of all updates, and finally raise if any would change a guarded property."""
     violations: list[IntArray] = []
     for entry in logged:
-        if any(holds_elements(entry.batch.columns[name]) for name in entry.step.subjects):
+        if columns_with_elements(entry.batch, entry.step.subjects, context):
             raise _OrderMatters
         creates = creators.take(entry.ranks)
         for updates, applies in ((entry.step.on_create, creates), (entry.step.on_match, ~creates)):

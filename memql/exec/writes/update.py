@@ -38,7 +38,7 @@ from ..runtime.context import Context
 from ..runtime.lookahead import Lookahead, LooksAhead, Step, step_of
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
-from ..runtime.turns import holds_elements, single_rows, turns
+from ..runtime.turns import columns_with_elements, single_rows, turns
 from ..runtime.write_log import log_of
 from .dynamic import by_names
 from .maps import add_properties, as_maps, replace_properties
@@ -311,9 +311,11 @@ def _add_entries(target: Evaluator, entries: _PropertyColumns) -> Effect:
     return effect
 
 
-def update_turns(batch: Batch, items: tuple[UpdateItem, ...], subjects: tuple[str, ...]) -> Iterable[Batch]:
+def update_turns(
+    batch: Batch, items: tuple[UpdateItem, ...], subjects: tuple[str, ...], context: Context
+) -> Iterable[Batch]:
     """Split ``batch`` for ``items``, whose rows can conflict only through elements in the columns ``subjects``."""
-    read = {name for name in subjects if holds_elements(batch.columns[name])} if batch.length > 1 else None
+    read = set(columns_with_elements(batch, subjects, context)) if batch.length > 1 else None
     if not read:
         return (batch,)
     targets = [item.target.name for item in items if isinstance(item.target, Variable)]
@@ -344,7 +346,8 @@ class Update(LooksAhead):
             else:
                 if self.per_row or self.subjects:
                     self._lookahead.run(batch, context)
-                for turn in single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects):
+                parts = single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects, context)
+                for turn in parts:
                     apply_items(turn, self._effects, context)
             yield batch
 
