@@ -14,7 +14,6 @@ import json
 import time
 from collections.abc import Generator
 from contextlib import ExitStack, contextmanager
-from dataclasses import replace
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -35,8 +34,8 @@ NOT_ACCEPTED: Final = "not accepted"
 
 
 def _first_rows(statement: Statement) -> list[Row]:
-    """Return a small batch with keys that nothing has, for which the statement gets planned."""
-    return [row | {"id": -1 - row["number"] % 3} for row in replace(statement, count=min(statement.count, 64)).rows(2)]
+    """Return a batch of the same size with keys that nothing has, for which the statement gets planned."""
+    return [row | {"id": -1 - row["number"]} for row in statement.rows(seed=2)]
 
 
 @contextmanager

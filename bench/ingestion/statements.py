@@ -114,7 +114,7 @@ PROCEDURES: Final = {
         _ENDS + "CALL apoc.merge.relationship(a, row.type, {}, row.properties, b) YIELD rel RETURN DISTINCT 'done'"
     ),
     "merge links by a type and a key, update them": Statement(
-        _ENDS + "CALL apoc.merge.relationship(a, row.type, {source: row.id, target: row.other}, row.properties, b, "
+        _ENDS + "CALL apoc.merge.relationship(a, row.type, {start: row.id, end: row.other}, row.properties, b, "
         "row.properties) YIELD rel RETURN count(rel)"
     ),
     "merge ends by a label, and links by a type": Statement(
