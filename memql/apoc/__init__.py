@@ -5,6 +5,7 @@
 - ``filters``: the filters of labels and relationships.
 - ``elements``, ``paths``, ``trees``, ``meta`` and ``schema`` read the graph; ``create`` and ``refactor`` change it.
 - ``merge_batches``: many calls of ``apoc.merge.*`` at once.
+- ``operands``: the checks of the procedures whose calls are planned as clauses.
 - ``statements``: procedures that run statements, also in batches.
 
 All of them use the statement's view, so that they have exactly the caller's rights.

@@ -33,14 +33,15 @@ def set_properties(context: Context, target: Value, properties: Map | None) -> N
         context.writer.set_property(element, slots([slot]), key, lift([value]))
 
 
-def _labels(given: list[Value] | None) -> list[str]:
+def labels_in(given: list[Value] | None) -> list[str]:
+    """Return the distinct labels in a list, which may be or hold null."""
     return label_names([label for label in given or () if label is not None])
 
 
 def new_node(context: Context, labels: Value, properties: Map | None) -> NodeRef:
     """Create a node."""
     columns = {key: lift([value]) for key, value in (properties or {}).items()}
-    return NodeRef(int(context.writer.create_nodes(1, _labels(labels), columns)[0]))
+    return NodeRef(int(context.writer.create_nodes(1, labels_in(labels), columns)[0]))
 
 
 def new_relationship(context: Context, start: Value, type: str, properties: Map | None, end: Value) -> RelationshipRef:
@@ -58,11 +59,11 @@ def _set(context: Context, given: Value, element: Element, properties: Map) -> I
 
 def _relabelled(context: Context, given: Value, added: Value, removed: Value) -> Iterator[NodeRef]:
     """Add and remove labels. If ``removed`` is None, all others are removed."""
-    added = _labels(added)
+    added = labels_in(added)
     for node in resolved(context, given):
         check_live(context, _NODE, node.slot)
         others = [label for label in context.view.node_labels(node.slot) if label not in added]
-        context.writer.remove_labels(slots([node.slot]), others if removed is None else _labels(removed))
+        context.writer.remove_labels(slots([node.slot]), others if removed is None else labels_in(removed))
         context.writer.add_labels(slots([node.slot]), added)
         yield node
 
@@ -162,10 +163,23 @@ def _delete(context: Context, nodes: Value, _size: int) -> list[int]:
 # --- MERGE runs as a statement, to use its indexes. Names are quoted, and values are parameters.
 
 
+def merged_labels(labels: Value, identity: Map | None) -> list[str]:
+    """Return the labels of a node to merge, which needs an identifying property."""
+    if not identity:
+        raise ArgumentError("A node is merged on at least one identifying property.")
+    return label_names(labels or [])
+
+
+def check_identity(identity: Map | None) -> None:
+    """Reject null among the identifying properties of a merge."""
+    for key, value in (identity or {}).items():
+        if value is None:
+            raise ArgumentError(f"Cannot merge on `{key}`, which is null.")
+
+
 def _merge(context: Context, before: str, identity: Map | None, after: str, given: Map, stats: bool) -> list[Value]:
     """Merge ``x``, whose identifying properties stand between the texts ``before`` and ``after``."""
-    if missing := [key for key, value in (identity or {}).items() if value is None]:
-        raise ArgumentError(f"Cannot merge on `{missing[0]}`, which is null.")
+    check_identity(identity)
     entries = ", ".join(f"{print_name(key)}: $p{i}" for i, key in enumerate(identity or ()))
     values = {name: value for name, value in given.items() if value}
     sets = "".join(f" ON {event} SET x += ${event}" for event in ("CREATE", "MATCH") if event in values)
@@ -185,9 +199,7 @@ def _declare_merges(suffix: str, stats: bool) -> None:
     )
     def _(context: Context, labels: Value, identity: Map | None, created: Value = None, matched: Value = None) -> Value:
         """Find or create a node with labels and identifying properties, and set more in either case."""
-        if not identity:
-            raise ArgumentError("A node is merged on at least one identifying property.")
-        names = "".join(f":{print_name(label)}" for label in label_names(labels or []))
+        names = "".join(f":{print_name(label)}" for label in merged_labels(labels, identity))
         return _merge(context, f"MERGE (x{names}", identity, ")", {"CREATE": created, "MATCH": matched}, stats)
 
     @procedure(

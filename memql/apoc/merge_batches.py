@@ -1,13 +1,14 @@
-"""Run many rows of ``apoc.merge.*`` together, with the results, ids and counters of one call after another.
+"""Run many rows of ``apoc.merge.*`` together, with the results and counters of one call after another.
 
 Rows are cut into pieces in which a row can affect only the matches of rows with the same pattern and key. One statement
 for each pattern finds what is stored. Then the first row of each missing key creates, and all others match.
+New elements are created by their labels or type, so their ids need not follow the order of the rows.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import chain, groupby, pairwise
+from itertools import chain, pairwise
 from typing import Final
 
 import numpy as np
@@ -151,10 +152,12 @@ class MergeBatches:
 
     def _write(self, context: Context, rows: Sequence[_Row]) -> None:
         context.check()
-        new = [row for row in rows if row.creates]
-        # Only neighbouring rows are created together, because ids follow the order of creation.
-        for _, neighbours in groupby(new, lambda row: (row.shape.names, row.shape.keys, row.shape.created)):
-            self._create(context, list(neighbours))
+        new: dict[tuple[tuple[str, ...], ...], list[_Row]] = {}
+        for row in rows:
+            if row.creates:
+                new.setdefault((row.shape.names, row.shape.keys, row.shape.created), []).append(row)
+        for alike in new.values():
+            self._create(context, alike)
         # As between two statements, a savepoint keeps updates apart from creations. That decides the order of keys.
         context.writer.savepoint()
         updates: list[tuple[int, Map]] = []

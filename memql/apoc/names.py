@@ -8,7 +8,7 @@ from typing import Final
 from memoradb.core.values import Value
 
 from ..exec.runtime.context import Context
-from . import aggregates, convert, create, dates, lists, maps, meta, paths, refactor, schema, text, trees  # noqa: F401
+from . import aggregates, convert, create, dates, lists, maps, meta, operands, paths, refactor, schema, text, trees  # noqa: F401
 from .declare import function, procedure
 
 _INSTEAD: Final = {

@@ -16,6 +16,7 @@ from memoradb.storage.view import Counters
 
 from ..as_of import is_timed
 from ..exec.runtime.context import Context
+from ..kernels.per_string import remembered
 from ..options import Options
 from ..procedures.registry import ProcedureMode
 from ..result import StatementResult
@@ -63,8 +64,8 @@ def _rows(context: Context, text: str | None, parameters: Map | None = None) -> 
     """Run a statement whose parameters are also variables. One without RETURN gives no row; an empty one gives one."""
     if not text or not text.strip():
         return [{}]
-    tokens = tokenize(text)
-    used = {token.value.strip("`") for token in tokens}  # only these, since a schema command cannot follow WITH
+    used = remembered(context.memo, (_rows, text), lambda: {token.value.strip("`") for token in tokenize(text)})
+    # Only the names that it uses, since a schema command cannot follow WITH.
     names = [name for name in parameters or () if name in used or name.replace("`", "``") in used]
     return _maps(run(context, _with_variables(text, names), parameters))
 

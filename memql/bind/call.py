@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from msgspec.structs import replace
 
@@ -29,6 +29,8 @@ from .scope import BoundVariable, Scope
 
 if TYPE_CHECKING:
     from .statement import StatementBuilder
+
+_Argument: TypeAlias = tuple[b.Expr, Type]
 
 _SEARCHES: Final = ("db.index.vector.querynodes", "db.index.fulltext.querynodes")
 
@@ -84,7 +86,7 @@ class CallBuilder:
             self._committing |= {found.name}
         return found
 
-    def _arguments(self, clause: a.Call, procedure: Procedure, scope: Scope) -> tuple[b.Expr, ...]:
+    def _arguments(self, clause: a.Call, procedure: Procedure, scope: Scope) -> list[_Argument]:
         assert clause.arguments is not None
         count, most = len(clause.arguments), len(procedure.inputs)
         if not most - procedure.optional <= count <= most:
@@ -94,7 +96,7 @@ class CallBuilder:
                 hint=f"Its signature is {procedure.signature}.",
                 detail="InvalidNumberOfArguments",
             )
-        bound = []
+        bound: list[_Argument] = []
         for argument, given in zip(procedure.inputs, clause.arguments, strict=False):
             if contains_aggregate(given):
                 raise SemanticError(
@@ -110,19 +112,18 @@ class CallBuilder:
                     span=given.span,
                     detail="InvalidArgumentType",
                 )
-            bound.append(expression)
-        return tuple(bound)
+            bound.append((expression, kind))
+        return bound
 
     def standalone(
         self, clause: a.Call, scope: Scope, plan: LogicalNode
     ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
         procedure = self._procedure(clause)
         if clause.arguments is None:
-            arguments = []
+            bound: list[_Argument] = []
             for argument in procedure.inputs[: len(procedure.inputs) - procedure.optional]:
                 self._builder.expressions.parameters.add(argument.name)
-                arguments.append(b.Parameter(argument.name))
-            bound = tuple(arguments)
+                bound.append((b.Parameter(argument.name), Type.ANY))
         else:
             bound = self._arguments(clause, procedure, scope)
         if clause.yields and not clause.yield_star:
@@ -204,9 +205,18 @@ class CallBuilder:
 def _called(
     plan: LogicalNode,
     procedure: Procedure,
-    arguments: tuple[b.Expr, ...],
+    arguments: list[_Argument],
     yields: tuple[tuple[str, str], ...],
     clause: a.Call,
 ) -> nodes.ProcedureCall:
     writes = None if procedure.mode == UNDECLARED else procedure.mode != "READ"
-    return nodes.ProcedureCall(plan, procedure.name, arguments, yields, writes, clause.span)
+    return nodes.ProcedureCall(
+        input=plan,
+        procedure=procedure.name,
+        arguments=tuple(expression for expression, _ in arguments),
+        yields=yields,
+        writes=writes,
+        span=clause.span,
+        argument_types=tuple(kind for _, kind in arguments),
+        is_user_defined=procedure.is_user_defined,
+    )

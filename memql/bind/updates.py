@@ -16,14 +16,14 @@ from memoradb.storage.view import Direction
 
 from ..plan import expr as b
 from ..plan import nodes
+from ..plan.merges import merge_of
 from ..plan.nodes import LogicalNode
-from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import is_volatile
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..types import Type
-from .labels import has_names, written_labels
+from .labels import written_labels
 from .scope import BoundVariable, Scope, type_conflict
 
 if TYPE_CHECKING:
@@ -96,53 +96,9 @@ class WriteBuilder:
         return nodes.Projection(merged, tuple(made.paths), True) if made.paths else merged
 
     def _merged(self, clause: a.Merge, made: _NewElements, plan: LogicalNode, scope: Scope) -> nodes.Merge:
-        # MERGE matches before it creates, so build a pattern graph from the same elements.
-        graph_nodes: dict[str, PatternNode] = {}
-        predicates: list[b.Expr] = []
-        non_null: list[tuple[b.Expr, str]] = []
-        for node in made.nodes:
-            graph_nodes[node.variable] = PatternNode(node.variable, node.labels)
-        for column in made.bound:
-            graph_nodes.setdefault(column, PatternNode(column))
-        for element in (*made.nodes, *made.relationships):
-            if isinstance(element.properties, b.MapOf):
-                for key, value in element.properties.entries:
-                    predicates.append(b.Call("=", (b.Property(b.Variable(element.variable), key), value)))
-                    non_null.append((value, element.variable))
-            if element.dynamic is not None:
-                predicates.append(has_names(b.Variable(element.variable), element.dynamic))
-        relationships = tuple(
-            PatternRelationship(
-                r.variable, r.source, r.target, () if r.dynamic else (r.type,), made.directions[r.variable]
-            )
-            for r in made.relationships
-        )
-        group = frozenset(r.variable for r in relationships)
-        graph = PatternGraph(
-            tuple(graph_nodes.values()),
-            relationships,
-            tuple(predicates),
-            frozenset(made.bound),
-            (group,) if len(group) > 1 else (),
-        )
-        reads: set[str] = set(made.bound)
-        for predicate in predicates:
-            reads |= b.free_variables(predicate)
-        arguments = tuple(sorted(reads - {x.variable for x in (*made.nodes, *made.relationships)}))
-        match = nodes.Match(nodes.Argument(arguments), graph)
-        variables = tuple(n.variable for n in made.nodes) + tuple(r.variable for r in made.relationships)
-        return nodes.Merge(
-            plan,
-            match,
-            tuple(made.nodes),
-            tuple(made.relationships),
-            self.items(clause.on_create, scope),
-            self.items(clause.on_match, scope),
-            arguments,
-            variables,
-            tuple(non_null),
-            made.undirected,
-        )
+        on_create = self.items(clause.on_create, scope)
+        on_match = self.items(clause.on_match, scope)
+        return merge_of(plan, made.nodes, made.relationships, made.directions, on_create, on_match)
 
     # --- SET, REMOVE, DELETE, FOREACH
 
@@ -293,10 +249,7 @@ class _NewElements:
         self.nodes: list[nodes.NewNode] = []
         self.relationships: list[nodes.NewRelationship] = []
         self.paths: list[tuple[str, b.Expr]] = []
-        self.bound: dict[str, None] = {}
-        self._new: set[str] = set()
         self.directions: dict[str, Direction] = {}
-        self.undirected = False
         self.drawn: list[tuple[str, b.Expr]] = []
         """The columns for a MERGE's volatile values, such as ``rand()``. It must create what it has searched for."""
 
@@ -371,15 +324,12 @@ class _NewElements:
                     span=name.span,
                     hint=f"To add to it, write SET {name.name}:Label or SET {name.name}.key = value.",
                 )
-            if known.column not in self._new:
-                self.bound[known.column] = None
             return known.column
         labels, dynamic = ((), None) if pattern.labels is None else written_labels(pattern.labels, self._bind)
         properties = self._properties(pattern.properties)
         column = self._builder.names.fresh("n") if name is None else self._builder.names.user(name.name)
         if name is not None:
             self._scope.add(name.name, BoundVariable(column, Type.NODE))
-        self._new.add(column)
         self.nodes.append(nodes.NewNode(column, labels, properties, dynamic and self._once(dynamic)))
         self.steps.append(self.nodes[-1])
         return column
@@ -410,7 +360,6 @@ class _NewElements:
                     hint="Write -[...]-> or <-[...]-.",
                     detail="RequiresDirectedRelationship",
                 )
-            self.undirected = True
         source, target = (right, left) if pattern.arrow is p.Arrow.LEFT else (left, right)
         plain, dynamic = written_labels(types, self._bind)
         dynamic = dynamic and self._once(b.Call("single type", (dynamic,), types.span))

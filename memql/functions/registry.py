@@ -106,8 +106,10 @@ _loading = threading.RLock()
 
 TO_STRING_OF_ITEM: Final = "tostring of item"
 """The name under which ``toString`` of a loop variable is registered. Like an operator's, no statement can spell it."""
-VECTOR_FOR: Final = "vector for "
-"""The prefix of the operators of ``stored_vectors``. They are parts of procedures, and no functions of MemQL."""
+OPERAND_FOR: Final = "operand for "
+"""Prefixes a procedure's name in the operator that checks its arguments, where a call is planned as a clause.
+These operators are parts of procedures, and no functions of MemQL.
+"""
 FAMILIES: Final = ("apoc", "gds")
 
 
@@ -222,7 +224,7 @@ def all_functions() -> Iterator[FunctionDefinition]:
     """Iterate over all built-in functions and operators outside the families, sorted by name."""
     _load()
     declared = sorted(_FUNCTIONS.copy().items())
-    return (f for name, f in declared if not family_of(name) and not name.startswith(VECTOR_FOR))
+    return (f for name, f in declared if not family_of(name) and not name.startswith(OPERAND_FOR))
 
 
 class FunctionRegistry:

@@ -13,7 +13,7 @@ from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.vectors import Vector, as_floats
 
 from ..types import Type
-from .registry import VECTOR_FOR, declare_operator, wrong_argument
+from .registry import OPERAND_FOR, declare_operator, wrong_argument
 
 SETTERS: Final = {
     "db.create.setNodeVectorProperty": ("node", NodeRef),
@@ -23,16 +23,13 @@ SETTERS: Final = {
 """For each procedure, the name and the class of its first argument."""
 
 
-def operator_of(procedure: str) -> str:
-    """Return the name of the operator that turns the procedure's element and vector into the value to store."""
-    return VECTOR_FOR + procedure
-
-
-def stored_vector(procedure: str, element: Value, vector: Value) -> Value:
+def stored_vector(procedure: str, element: Value, key: Value, vector: Value) -> Value:
     """Check the arguments of ``procedure``, and return the vector as a list of floats that are rounded to 32 bits."""
     name, kind = SETTERS[procedure]
     if type(element) is not kind:
         raise wrong_argument(procedure, name, name.upper(), element)
+    if type(key) is not str:
+        raise wrong_argument(procedure, "key", "STRING", key)
     if not isinstance(vector, (list, Vector)):
         raise wrong_argument(procedure, "vector", "VECTOR", vector)
     if not 1 <= len(vector) <= VECTOR_DIMENSIONS_MAX:
@@ -45,4 +42,4 @@ def stored_vector(procedure: str, element: Value, vector: Value) -> Value:
 
 
 for _procedure in SETTERS:
-    declare_operator(operator_of(_procedure), partial(stored_vector, _procedure), (Type.ANY, Type.ANY), Type.LIST)
+    declare_operator(OPERAND_FOR + _procedure, partial(stored_vector, _procedure), (Type.ANY,) * 3, Type.LIST)

@@ -77,9 +77,11 @@ def to_vectors(column: Column, dimension: Column | None = None, coordinates: Col
     return VectorColumn(blocks, references)
 
 
-def to_stored(kind: Kind, elements: Column, column: Column) -> Column | None:
+def to_stored(kind: Kind, elements: Column, keys: Column, column: Column) -> Column | None:
     """Round the vectors of a procedure that stores them on elements of ``kind``. A batch with an error is declined."""
     if not isinstance(elements, TypedColumn) or elements.kind != kind or elements.mask is not None:
+        return None
+    if set(map(type, keys.values())) != {str}:
         return None
     source = None if isinstance(column, ConstantColumn) else _all_packed(column)
     if source is None or not source.references.all():

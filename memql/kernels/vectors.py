@@ -21,7 +21,8 @@ from memoradb.core.packed_vectors import VECTOR, pack
 from memoradb.core.values import NodeRef
 from memoradb.core.vector_columns import VectorColumn
 
-from ..functions.stored_vectors import SETTERS, operator_of
+from ..functions.registry import OPERAND_FOR
+from ..functions.stored_vectors import SETTERS
 from .operands import any_null
 from .vector_conversion import to_stored, to_vectors
 from .vector_matrices import common_dimensions, matrices
@@ -151,7 +152,7 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
     "vector_distance": partial(_by_metric, vectors.distance, _DISTANCES, 2),
     "vector_norm": partial(_by_metric, vectors.norm, _NORMS, 1),
     **{
-        operator_of(procedure): partial(to_stored, Kind.NODE if element is NodeRef else Kind.RELATIONSHIP)
+        OPERAND_FOR + procedure: partial(to_stored, Kind.NODE if element is NodeRef else Kind.RELATIONSHIP)
         for procedure, (_, element) in SETTERS.items()
     },
 }

@@ -23,12 +23,12 @@ from ..plan.properties import (
     ANY,
     expression_effects,
     expressions_of,
+    navigates,
     own_effects,
     update_expressions,
     update_writes,
     writes,
 )
-from .eager import navigates
 
 
 class Place(Struct, frozen=True):

@@ -9,9 +9,8 @@ from ..exec.subqueries.independence import Independence
 from ..plan import nodes
 from ..plan.expr import Expr, ListOf, MapOf, free_variables
 from ..plan.nodes import LogicalNode
-from ..plan.properties import ANY, is_volatile
+from ..plan.properties import ANY, is_volatile, navigates
 from .accesses import Access
-from .eager import navigates
 
 
 class OrderDependent(Exception):

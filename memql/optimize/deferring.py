@@ -15,10 +15,10 @@ from ..kernels.compile import compile_expression
 from ..plan import expr as e
 from ..plan import nodes
 from ..plan.nodes import SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
-from ..plan.properties import ANY, Effects, combined, expression_effects, update_expressions, update_writes
+from ..plan.properties import ANY, Effects, combined, expression_effects, navigates, update_expressions, update_writes
 from .accesses import ANYWHERE, Places, update_accesses
 from .conflicts import Conflicts, OrderDependent
-from .eager import navigates, read_conflict, update_conflict
+from .eager import read_conflict, update_conflict
 
 
 def items_of(clause: nodes.Update | nodes.Merge) -> tuple[UpdateItem, ...]:

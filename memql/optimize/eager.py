@@ -14,9 +14,8 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
-from ..functions.registry import family_of, lookup
 from ..plan import nodes
-from ..plan.expr import Call, Expr, Literal, MapOf, Subquery, free_variables
+from ..plan.expr import Call, Expr, Literal, MapOf, free_variables
 from ..plan.expr import children as children_of
 from ..plan.expr import map_children as map_expression
 from ..plan.nodes import LogicalNode, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
@@ -25,7 +24,7 @@ from ..plan.properties import (
     combined,
     effects,
     expression_effects,
-    is_volatile,
+    navigates,
     own_effects,
     update_expressions,
     update_writes,
@@ -140,20 +139,6 @@ def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
 def _through_variables(expr: Expr) -> SelfConflict:
     """Return a conflict with all elements that ``expr`` can reach."""
     return SelfConflict(True) if navigates(expr) else SelfConflict(subjects=free_variables(expr))
-
-
-def navigates(expr: Expr) -> bool:
-    """Return whether ``expr`` may reach elements other than those in its variables."""
-    check_cancelled()
-    match expr:
-        case Subquery():
-            return True
-        case Call(name) if name.lower() in ("startnode", "endnode") or lookup(name) is None:
-            return True
-        case Call(name) if family_of(name) and is_volatile(expr):
-            return True
-        case _:
-            return any(map(navigates, children_of(expr)))
 
 
 def _joined_conflicts(parts: Sequence[SelfConflict]) -> SelfConflict:

@@ -16,6 +16,7 @@ from memoradb.core.spans import NOWHERE, Located, Span
 from memoradb.storage.view import Direction, Element, IndexDefinition
 
 from ..syntax.ast_pattern import PathMode
+from ..types import Type
 from .expr import ONE, TRUE, Expr
 from .pattern import Length, PatternGraph
 
@@ -272,6 +273,9 @@ class ProcedureCall(Located, frozen=True):
     yields: tuple[tuple[str, str], ...]
     writes: bool | None = False
     span: Span = NOWHERE
+    argument_types: tuple[Type, ...] = ()
+    is_user_defined: bool = False
+    """Whether the program has registered the procedure, which it may do under the name of a built-in one."""
 
 
 SearchMode = Literal["auto", "plain", "syntax", "exact"]

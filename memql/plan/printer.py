@@ -247,7 +247,7 @@ def show_node(node: nodes.LogicalNode) -> str:
         case _:
             parts = []
             for name in e.field_names(type(node)):
-                text = "" if name == "kind" else _plain(getattr(node, name))
+                text = "" if name in ("kind", "argument_types") else _plain(getattr(node, name))
                 if text:
                     parts.append(text)
             return ", ".join(parts)

@@ -350,6 +350,20 @@ def is_volatile(expr: e.Expr) -> bool:
     return any(map(is_volatile, e.children(expr)))
 
 
+def navigates(expr: e.Expr) -> bool:
+    """Return whether ``expr`` may reach elements other than those in its variables."""
+    check_cancelled()
+    match expr:
+        case e.Subquery():
+            return True
+        case e.Call(name) if name.lower() in ("startnode", "endnode") or lookup(name) is None:
+            return True
+        case e.Call(name) if family_of(name) and is_volatile(expr):
+            return True
+        case _:
+            return any(map(navigates, e.children(expr)))
+
+
 @remembered
 def plan_is_volatile(node: LogicalNode) -> bool:
     """Return whether a plan contains a volatile expression or a procedure call."""

@@ -192,8 +192,11 @@ class Procedure(Struct, frozen=True):
         """
         if self.action is not Action.READ:
             self._authorize(context)
-        checked = [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
-        return self._as_running(self._run, checked, context)
+        return self._as_running(self._run, self.checked(arguments), context)
+
+    def checked(self, arguments: Sequence[Value]) -> list[Value]:
+        """Return the arguments as the function takes them; raise TypeMismatch if one does not fit the signature."""
+        return [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
 
     def call_many(self, piece: Sequence[Any], context: Context) -> Answers | None:
         """Make the calls of a piece of ``batching``; return None if they must be made one by one."""

@@ -40,6 +40,6 @@ def set_vector(context: Context, node: Value, key: Value, vector: Value) -> Rows
 
 def _set(context: Context, element: Element, target: Value, key: str, vector: Value) -> Rows:
     assert context.procedure is not None
-    stored = ListColumn([stored_vector(context.procedure.name, target, vector)])
+    stored = ListColumn([stored_vector(context.procedure.name, target, key, vector)])
     context.writer.set_property(element, np.array([target.slot], np.int64), key, stored)
     yield from ()

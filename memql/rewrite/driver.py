@@ -19,6 +19,8 @@ from ..plan.nodes import LogicalNode
 from ..plan.properties import expressions_of
 from ..plan.transform import children, is_logical, map_children
 from .aggregate_to_count import aggregate_to_count
+from .apoc_creation_to_clause import apoc_creation_to_clause
+from .apoc_update_to_set import apoc_update_to_set
 from .call_to_count import call_to_count
 from .conditions_to_hops import conditions_to_hops
 from .count_distinct_element import count_distinct_element
@@ -71,6 +73,8 @@ RULES: Final[tuple[Rule, ...]] = (
     fold_constants,
     simplify_predicates,
     vector_setter_to_set,
+    apoc_update_to_set,
+    apoc_creation_to_clause,
     mark_safe,
     quantifier_to_in,
     size_to_count,

@@ -8,7 +8,7 @@ from typing import Any, cast
 from memoradb.core.errors import MemoraDBError, ProcedureError, TypeMismatch, UnsupportedFeature
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.memql.functions.registry import VECTOR_FOR, lookup
+from memoradb.memql.functions.stored_vectors import SETTERS, stored_vector
 from memoradb.memql.procedures.registry import Field, Procedure, fits
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.types import Type
@@ -19,7 +19,7 @@ from .run import Row, Run
 
 def sets_vector(clause: a.Clause) -> bool:
     """Return whether a clause calls one of the vector setters, the only writing procedures that are interpreted."""
-    return isinstance(clause, a.Call) and lookup(VECTOR_FOR + clause.procedure) is not None
+    return isinstance(clause, a.Call) and clause.procedure.lower() in map(str.lower, SETTERS)
 
 
 def call_procedure(
@@ -76,9 +76,9 @@ def _coerced(procedure: Procedure, field: Field, value: Value) -> Value:
 
 
 def _invoke(run: Run, procedure: Procedure, arguments: list[Value]) -> list[dict[str, Any]]:
-    if setter := lookup(VECTOR_FOR + procedure.name):
+    if procedure.name in SETTERS:
         element, key, vector = arguments
-        stored = setter.evaluate(element, vector)
+        stored = stored_vector(procedure.name, element, key, vector)
         run.graph.set_property(cast("Reference", element), cast("str", key), stored)
         return [{output.name: element for output in procedure.outputs}]
     if procedure.wants_context:

@@ -1,64 +1,19 @@
-"""A batch of calls gives exactly what its calls give one by one: rows, order, counters, errors and graph."""
+"""A batch of calls gives what its calls give one by one: rows, order, counters, errors and graph.
+
+Only the order of new ids is not promised.
+"""
 
 import random
 
 import pytest
 from msgspec.structs import replace
 
-import memoradb
-from memoradb.core.errors import MemoraDBError
-from memoradb.core.values import Node, Relationship
 from memoradb.memql.apoc import paths
 from memoradb.memql.exec.rows.procedure import ProcedureCall
 from memoradb.memql.kernels import compile as kernels
 from memoradb.memql.procedures.registry import Procedure
 from tests import campaigns
-
-GRAPH = (
-    "UNWIND $nodes AS n CREATE (:N:$(n.labels) {i: n.i, k: n.k})",
-    "UNWIND $links AS l MATCH (a:N {i: l.a}), (b:N {i: l.b}) CREATE (a)-[:$(l.type) {k: l.k}]->(b)",
-)
-SCHEMAS = (
-    "RETURN 1",
-    "CREATE INDEX FOR (n:A) ON (n.k)",
-    "CREATE INDEX FOR ()-[r:R]-() ON (r.k)",
-    "CREATE CONSTRAINT FOR (n:C) REQUIRE n.v IS UNIQUE",
-)
-NODES = "MATCH (n:N) WITH n ORDER BY n.i WITH collect(n) AS ns "
-EACH = "UNWIND $rows AS r WITH r, ns[r.a] AS a, ns[r.b] AS b "
-DELETING = "CALL (ns) { WITH ns[3] AS gone DETACH DELETE gone } "
-
-
-def shown(value, with_id):
-    if isinstance(value, Node):
-        return with_id and value.id, value.labels, repr(value.properties)
-    if isinstance(value, Relationship):
-        return with_id and value.id, value.type, repr(value.properties)
-    return repr(value)
-
-
-def outcome(seed, statements):
-    """Run statements on a random graph; return all that a user can see."""
-    chance, seen = random.Random(seed), []
-    nodes = [{"i": i, "k": chance.randrange(4), "labels": chance.sample("AB", chance.randrange(3))} for i in range(12)]
-    links = [
-        {"a": chance.randrange(12), "b": chance.randrange(12), "type": chance.choice("RS"), "k": chance.randrange(2)}
-        for _ in range(24)
-    ]
-    with_ids = True
-    with memoradb.open() as db:
-        for text in (*GRAPH, chance.choice(SCHEMAS), "CALL db.awaitIndexes()"):
-            db.execute(text, {"nodes": nodes, "links": links})
-        for text, rows in (*statements, ("MATCH (n) RETURN n", []), ("MATCH (a)-[r]->(b) RETURN id(a), r, id(b)", [])):
-            try:
-                result = db.execute(text, {"rows": rows})
-                seen.append(
-                    ([[shown(value, with_ids) for value in row] for row in result.rows], result.summary.counters)
-                )
-            except MemoraDBError as error:
-                seen.append((type(error), str(error)))
-                with_ids = False  # a failed statement leaves a gap in the ids, of no promised size
-    return seen
+from tests.memql.apoc.outcomes import DELETING, EACH, NODES, outcome
 
 
 def check(monkeypatch, seed, statements):
