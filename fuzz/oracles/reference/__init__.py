@@ -6,6 +6,6 @@ plan, rewrite rule, optimizer, operator, kernel or storage code, so a bug in tho
 A bug in the binder may not, so ``oracles.scoping`` has laws that need none.
 
 Start with ``interpreter``. ``checks`` and ``check_*`` raise compile-time errors. ``clauses``, ``projection``,
-``matching``, ``updates``, ``calls`` and ``loading`` execute clauses; ``expressions``, ``elements`` and ``aggregates``
-evaluate expressions. ``graph`` holds the data and ``run`` the state of a statement.
+``matching``, ``updates``, ``calls``, ``writers`` and ``loading`` execute clauses; ``expressions``, ``elements`` and
+``aggregates`` evaluate expressions. ``graph`` holds the data and ``run`` the state of a statement.
 """

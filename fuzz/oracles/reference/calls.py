@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any, cast
+from typing import Any
 
 from memoradb.core.errors import MemoraDBError, ProcedureError, TypeMismatch, UnsupportedFeature
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.memql.functions.stored_vectors import SETTERS, stored_vector
 from memoradb.memql.procedures.registry import Field, Procedure, fits
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.types import Type
 
-from .graph import PlainGraph, Reference
+from .graph import PlainGraph
 from .run import Row, Run
+from .writers import WRITERS
 
 
-def sets_vector(clause: a.Clause) -> bool:
-    """Return whether a clause calls one of the vector setters, the only writing procedures that are interpreted."""
-    return isinstance(clause, a.Call) and clause.procedure.lower() in map(str.lower, SETTERS)
+def calls_writer(clause: a.Clause) -> bool:
+    """Return whether a clause calls one of the writing procedures that are interpreted."""
+    return isinstance(clause, a.Call) and clause.procedure.lower() in WRITERS
 
 
 def call_procedure(
@@ -76,11 +76,9 @@ def _coerced(procedure: Procedure, field: Field, value: Value) -> Value:
 
 
 def _invoke(run: Run, procedure: Procedure, arguments: list[Value]) -> list[dict[str, Any]]:
-    if procedure.name in SETTERS:
-        element, key, vector = arguments
-        stored = stored_vector(procedure.name, element, key, vector)
-        run.graph.set_property(cast("Reference", element), cast("str", key), stored)
-        return [{output.name: element for output in procedure.outputs}]
+    if writer := WRITERS.get(procedure.name.lower()):
+        fields = [output.name for output in procedure.outputs]
+        return [dict.fromkeys(fields, element) for element in writer(run.graph, *arguments)]
     if procedure.wants_context:
         return _built_in(run.graph, procedure.name)
     try:

@@ -17,7 +17,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 
-from .calls import call_procedure, sets_vector
+from .calls import call_procedure, calls_writer
 from .loading import csv_rows
 from .matching import variables_of
 from .projection import let, paged, project
@@ -42,7 +42,7 @@ def updates_in(query: a.Query) -> bool:
 
 
 def _updates(clause: a.Clause) -> bool:
-    return isinstance(clause, UPDATES) or sets_vector(clause) or any(map(updates_in, _inner(clause)))
+    return isinstance(clause, UPDATES) or calls_writer(clause) or any(map(updates_in, _inner(clause)))
 
 
 def _inner(clause: a.Clause) -> tuple[a.Query, ...]:
@@ -98,7 +98,7 @@ class Clauses:
                     rows = self._unwind(clause, rows)
                 case a.LoadCsv():
                     rows = self._load(clause, rows)
-                case a.Call() if sets_vector(clause):
+                case a.Call() if calls_writer(clause):
                     rows = list(call_procedure(self._run, clause, settled(rows))[1])
                 case a.Call():
                     rows = call_procedure(self._run, clause, rows)[1]

@@ -199,6 +199,34 @@ def vector_setter_to_set(p: Pieces) -> str:
     return f"{match}\n{p.one((call, f'CALL (n, m, r) {{ {call} }}'))}\nRETURN n.id AS i, n.v AS v, m.w AS w, r.v AS u"
 
 
+def _after_a_hop(p: Pieces, call: str) -> str:
+    match = f"MATCH (n) {p.one(('', 'OPTIONAL '))}MATCH {p.hop('n', 'm', 'r')} WITH n, m, r ORDER BY n.id, id(r)"
+    called = p.one((call, f"CALL (n, m) {{ {call} RETURN node }}"))
+    return f"{match}\n{called}\nRETURN n.id AS i, node.x AS x, node:C AS c"
+
+
+def apoc_update_to_set(p: Pieces) -> str:
+    target = p.one(("n", "m"))
+    call = p.one(
+        (
+            f"addLabels({target}, ['C', {p.one(('n.s', 'null', 'toString(m.x)'))}])",
+            f"setProperty({target}, {p.one((repr('x'), 'n.s'))}, {p.value(p.one(('n', 'm')))})",
+        )
+    )
+    return _after_a_hop(p, f"CALL apoc.create.{call} YIELD node")
+
+
+def apoc_creation_to_clause(p: Pieces) -> str:
+    call = p.one(
+        (
+            f"create.node(['C'], {{x: {p.value('m')}, y: n.id}})",
+            f"merge.node(['{p.one('AC')}'], {{x: {p.one(('n.id % 3', 'n.x'))}}}, {{y: {p.value('m')}}})",
+            "merge.node(['C'], {x: n.id % 3}, {x: n.id % 2})",
+        )
+    )
+    return _after_a_hop(p, f"CALL apoc.{call} YIELD node")
+
+
 def size_to_count(p: Pieces) -> str:
     where = f" WHERE {p.either('m')}" if p.chance(50) else ""
     listed = p.one(
@@ -914,6 +942,8 @@ BIASED: Final[dict[str, Biased]] = {
         merge_projections,
         call_to_count,
         vector_setter_to_set,
+        apoc_update_to_set,
+        apoc_creation_to_clause,
         size_to_count,
         count_to_exists,
         simplify_exists,

@@ -52,13 +52,16 @@ def test_a_later_procedure_does_not_run_beyond_a_failing_row(db, calls):
 )
 def test_unread_parts_of_a_parameter_are_not_examined(monkeypatch, db, clauses):
     examined = []
-    for module, name in ((turns, "_any_element"), (footprint, "items_bytes")):
 
-        def counting(values, original=getattr(module, name)):
+    def counting(original):
+        def examine(values):
             examined.extend(value for value in values if value == 0.5)
             return original(values)
 
-        monkeypatch.setattr(module, name, counting)
+        return examine
+
+    monkeypatch.setattr(turns, "_any_element", counting(turns._any_element))
+    monkeypatch.setattr(footprint, "items_bytes", counting(footprint.items_bytes))
     rows = [{"k": k, "more": {"v": k}, "unread": [0.5] * 8} for k in range(100)]
     db.execute(f"UNWIND $rows AS row {clauses}", {"rows": [row | {"parts": [row]} for row in rows]})
     assert len(examined) < len(rows)  # the size of a step is judged by a few rows
