@@ -52,6 +52,9 @@ class Cues:
         for _, own, variants in analyze.searched(tokens(text), vocabulary.has_tags):
             if len(own) == 1 and variants:  # the language of a few cues is often guessed otherwise than the text's
                 self._forms |= dict.fromkeys((*own, *variants), (*own, *variants))
+        for form in analyze.closed_forms(text):
+            for part in form.parts:
+                self._forms[part] = (*self._forms.get(part, [part]), form.term)
         cued = (self._slots(self._forms.get(term.name, [term.name])) for term in checked(terms))
         return [with_memories(self._corpus, term, slots) for term, slots in zip(terms, cued, strict=True)]
 

@@ -97,7 +97,7 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     names = frozenset[str]().union(*named.values())
     # A speaker's name is not a search term: texts that contain it usually just address that person.
     rest = [token for token in asked if fold(token) not in names] if names else asked
-    words = written(rest, corpus) or written(asked, corpus)
+    words = (written(rest, corpus) | of_stop_words(searched, corpus)) or written(asked, corpus)
     topic = {word: token for word, token in words.items() if word not in _ASKING}
     words, in_dates = topic or words, {token for one in dated for token in tokens(one.text)}
     date_terms = frozenset(term for term, token in words.items() if token.lower() in in_dates)
@@ -120,6 +120,11 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
         is_about_date=is_about_date,
         changed_topic=changed_topic,
     )
+
+
+def of_stop_words(text: str, corpus: Corpus) -> dict[str, str]:
+    """Map search terms to the joined words of a text whose tokens are all stop words, such as AT&T."""
+    return {form.term: form.word for form in corpus.reader.settings.analyze.closed_forms(text) if not form.parts}
 
 
 def written(asked: list[str], corpus: Corpus) -> dict[str, str]:

@@ -43,7 +43,7 @@ from .links import CHOICE, Links
 from .meaning import Meaning
 from .missing import Missing
 from .preselection import preselected
-from .question import QUESTION_MAX, Question, understand, written
+from .question import QUESTION_MAX, Question, of_stop_words, understand, written
 from .sessions import about_sessions
 from .times import WITHIN, Calendar, fit_of_date
 from .top import Hit, NoMemory, Scores, Words, best_memories, upper_bounds
@@ -151,7 +151,7 @@ class Ranking:
                 lap("EmbedQuestion", int(vector is not None))
         self._identifiers = identifiers_in(asked.text)
         self._exact = rows_naming(corpus, self._identifiers)
-        self.terms = corpus.index.postings(list(asked.words))
+        self.terms = corpus.postings_for(list(asked.words), asked.text)
         self._cues = cues_of(call, corpus)
         if self._cues:
             self.terms = self._cues.added(self.terms, asked.text)
@@ -167,14 +167,17 @@ class Ranking:
         self._links = Links(corpus, asked, self.terms)
         self._scored = [term.within(searched.mask) for term in self.terms] if searched else self.terms
         self._clues = Clues(call, corpus, asked, self._scored, searched)
+        # The only term of "add-on" is "add". As a further word, its closed form ranks it first and lowers no fit.
+        forms = corpus.reader.settings.analyze.closed_forms(asked.text)
+        self.add_words(" ".join(form.word for form in forms if form.has_stop_word))
 
     def add_words(self, text: str) -> bool:
         """Search also for words that an answer might contain. Return False if they add nothing."""
         if not text or self.asked.is_about_date:
             return False
         corpus, text = self._corpus, text[:QUESTION_MAX]
-        words = written(tokens(text), corpus)
-        terms = corpus.index.postings([term for term in words if term not in self._spelled][:OTHERS_MAX])
+        words = written(tokens(text), corpus) | of_stop_words(text, corpus)
+        terms = corpus.postings_for([term for term in words if term not in self._spelled][:OTHERS_MAX], text)
         self._spelled |= {term.name: words[term.name] for term in terms}
         for term in self._cues.added(terms, text) if self._cues else terms:
             if term.documents:

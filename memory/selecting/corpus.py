@@ -22,6 +22,7 @@ from memoradb.storage.samples import untracked
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.corpus import Postings, idf
 from memoradb.storage.text.reader import TextReader
+from memoradb.storage.text.whole_words import with_closed_forms
 from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition, IndexKind
 
 from ..cache import ENTRIES_MAX, Arrays, Cache, snapshot_of
@@ -152,11 +153,17 @@ class Corpus:
         """Return the passages that have some terms, once for each term."""
         return self.index.containing(self.index.bounds(self.index.tokens(terms)))[1]
 
+    def postings_for(self, terms: Sequence[str], text: str) -> list[Postings]:
+        """Return the postings of some terms of a text, with the passages that have its joined words in closed form."""
+        return with_closed_forms(
+            self.index, self.index.postings(terms), self.reader.settings.analyze.closed_forms(text)
+        )
+
     def with_words_of(self, texts: Iterable[str]) -> list[int] | None:
         """Return the ids of the nodes that have the rarest of the first terms of a text; None if one has no term."""
         found = [np.zeros(0, np.int64)]
         for text in texts:
-            if not (terms := list(dict.fromkeys(self.reader.settings.analyze(text)))[:_TERMS_MAX]):
+            if not (terms := list(dict.fromkeys(self.reader.settings.analyze.phrase(text)))[:_TERMS_MAX]):
                 return None
             each = sorted((postings.rows for postings in self.index.postings(terms)), key=len)[:_RAREST]
             slots = [self.version.slots.take(self.index.among(rows)).astype(np.int64) for rows in each]

@@ -146,7 +146,7 @@ class Matcher:
         if np.count_nonzero(is_answer) > 1:
             weights = self.weights_as_one(terms, is_answer)
         scores, covered = np.zeros((2, turns.count))
-        for some in slices(turns.corpus.index.postings(terms), 1 + LOOKED_UP_CELLS // (1 + turns.count)):
+        for some in slices(turns.corpus.postings_for(terms, text), 1 + LOOKED_UP_CELLS // (1 + turns.count)):
             counts, own = self._counts(some), np.array([weights[postings.name] for postings in some])[:, None]
             scores += (own * (K1 + 1) * counts / (counts + self._damping)).sum(axis=0)
             covered += (own * (counts > 0)).sum(axis=0)
@@ -211,6 +211,7 @@ def terms_in(text: str, analyzer: Analyzer) -> list[str]:
         terms += own
         if variants:
             terms += (variant for variant in variants if "/" not in variant)  # parts of names
+    terms += (form.term for form in analyzer.closed_forms(text) if not form.parts)
     return [term for term in dict.fromkeys(terms) if term not in FILLER_TERMS and not _PARTICLE.fullmatch(term)]
 
 

@@ -7,7 +7,7 @@
 - Search: ``query_syntax`` parses a ``query``, with ``query_words`` for the operators within a word. ``matching``
   evaluates it, ``corpus`` gives postings and statistics, ``links`` the neighbours of rows, and ``scoring`` finds the
   best ones, with the ``ceilings`` of common terms. ``phrases`` steps over the parts of identifiers, and
-  ``whole_words`` ranks a joined word above its parts.
+  ``whole_words`` ranks a joined word above its parts, and ``closed_forms`` spells it without its signs.
 - Patterns: ``patterns`` finds the rows with matching written words. ``regex_syntax`` makes an ``automaton``, which runs
   over the ``letters`` of a vocabulary.
 - Analysis: ``analyzer`` names the analyzers of ``analysis``, which use ``tokens``, ``unspaced``, ``stop_words``,

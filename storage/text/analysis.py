@@ -10,13 +10,14 @@ import re
 from collections.abc import Callable, Container, Iterable, Sequence
 from functools import reduce
 from itertools import chain
-from operator import iconcat
-from typing import Any, Final, TypeAlias, TypeVar
+from operator import attrgetter, iconcat
+from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 
 from memoradb.core.pieces import checked
 
 from ..merge_policy import ENTRIES
 from . import stemming
+from .closed_forms import chunks_with_signs, joined_parts
 from .detection import LANGUAGES, leading, stop_lists_for, votes_of
 from .orthography import Orthography
 from .stop_words import STOP_LISTS
@@ -31,6 +32,17 @@ _NATIVE_NUMBER: Final = re.compile(r"[^\D0-9]+")
 
 _CACHED_MAX: Final = 131_072
 """Maximum entries in a token cache; about 25 MB."""
+
+
+class ClosedForm(NamedTuple):
+    """The spelling of a joined word without its signs; see ``closed_forms``."""
+
+    word: str
+    term: str
+    parts: Terms
+    """The terms of the word's parts. *AT&T* has none, since both are stop words."""
+    has_stop_word: bool
+    """Whether a part has no term, so that the others say less than the word does."""
 
 
 class TokenCache(dict[str, T]):
@@ -133,7 +145,12 @@ class Analyzer:
             for token, terms, variants in self.searched(self._split(piece), tagged):
                 if token not in ignored:
                     found += dict.fromkeys(terms + variants)
+        found += (form.term for form in self.closed_forms(text))
         return found
+
+    def closed_forms(self, text: str) -> list[ClosedForm]:
+        """Return the closed forms of a text's joined words, if this analyzer indexes them."""
+        return []
 
     def stop_tokens(self, text: str) -> set[str]:
         """Return a text's tokens that are stop words in its language, whether or not this analyzer drops them."""
@@ -325,6 +342,38 @@ class ConversationAnalyzer(Analyzer):
 
     def _stem(self, word: str) -> str:
         return stemming.snowball("russian", word) if _is_cyrillic(word) else stemming.light_english(word)
+
+
+class JoiningAnalyzer(ConversationAnalyzer):
+    """Also indexes the closed form of a joined word as a variant, so that *wifi* and *Wi-Fi* find each other."""
+
+    def __init__(self, split: Callable[[str], list[str]], stop_words: Iterable[str]) -> None:
+        super().__init__(split, stop_words)
+        self._closed = TokenCache(self._closed_forms_of)
+
+    @property
+    def caches(self) -> list[TokenCache[Any]]:
+        return [*super().caches, self._closed]
+
+    def closed_forms(self, text: str) -> list[ClosedForm]:
+        if len(text) > PIECE:
+            return list(chain.from_iterable(map(self.closed_forms, pieces(text))))
+        return reduce(iconcat, map(self._closed.__getitem__, chunks_with_signs(text)), [])
+
+    def variants_of_text(self, text: str, chunks: list[str]) -> Sequence[str]:
+        # Chunks end at hyphens, so closed forms are found in the whole text.
+        return [*super().variants_of_text(text, chunks), *map(attrgetter("term"), self.closed_forms(text))]
+
+    def _closed_forms_of(self, chunk: str) -> tuple[ClosedForm, ...]:
+        found: list[ClosedForm] = []
+        for parts in joined_parts(chunk):
+            word = "".join(parts)
+            terms = tuple(looked_up(self._terms, parts))
+            # Russian writes pronouns such as что-то from stop words, and they name nothing.
+            if terms or not _is_cyrillic(word):
+                has_stop_word = any(map(self.is_stop_word, parts))
+                found.append(ClosedForm(word, self._stem(self._lower(word)), terms, has_stop_word))
+        return tuple(found)
 
 
 def _is_cyrillic(token: str) -> bool:

@@ -16,7 +16,14 @@ from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
 
 from . import orthography
-from .analysis import AddressAnalyzer, Analyzer, ConversationAnalyzer, KeywordAnalyzer, VerbatimAnalyzer
+from .analysis import (
+    AddressAnalyzer,
+    Analyzer,
+    ConversationAnalyzer,
+    JoiningAnalyzer,
+    KeywordAnalyzer,
+    VerbatimAnalyzer,
+)
 from .spelling import Spelling, spelling_of
 from .stemming import snowball_version
 from .stop_words import STOP_LISTS
@@ -51,7 +58,7 @@ class Recipe(Struct, frozen=True):
     make: Callable[..., Analyzer]
     stop_lists: tuple[str, ...] = ()
     earlier: Callable[[Iterable[str]], Analyzer] | None = None
-    """What ``make`` was up to version 0.7.0, if it has changed."""
+    """What ``make`` was before it changed: up to version 0.8.0 for ``conversation``, and 0.7.0 for the others."""
 
 
 def _stemming(language: str, stop_list: str | None = None) -> Recipe:
@@ -114,6 +121,7 @@ _ORTHOGRAPHIES: Final = {
 for _name, _orthography in _ORTHOGRAPHIES.items():
     _revise(_name, partial(ANALYZERS[_name].make, orthography=_orthography))
 _revise("turkish", partial(Analyzer, _without_endings, language="turkish"))
+_revise("conversation", partial(JoiningAnalyzer, tokens))
 
 
 def analyzer(name: str, stop_words: str | Sequence[str] | None = None, is_earlier: bool = False) -> Analyzer:

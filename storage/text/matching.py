@@ -83,7 +83,8 @@ class Matcher:
         check_cancelled()
         if isinstance(query, Group):
             return not query.must_not and all(map(self._is_blank, query.must + query.should))
-        return not query.is_pattern and not self._settings.analyze.phrase(query.text)
+        analyze = self._settings.analyze
+        return not (query.is_pattern or analyze.phrase(query.text) or analyze.closed_forms(query.text))
 
     def _postings(self, parts: Sequence[Term], ignored: Container[str], is_signed: bool) -> list[Postings]:
         """Return the boosted postings of words, phrases and patterns."""
@@ -159,7 +160,7 @@ class Matcher:
     def _of_phrase(self, text: str, fields: Sequence[int], slop: int = 0) -> Sequence[str | Postings]:
         corpus, analyze = self._corpus, self._settings.analyze
         if len(terms := analyze.phrase(text)) <= 1:
-            return terms
+            return terms or [form.term for form in analyze.closed_forms(text)]  # AT&T has only stop words
         name = f'"{" ".join(terms)}"'
         if not slop and self._settings.spelling.splits and len(text) <= PIECE:
             return [corpus.weighed(name, fields, Phrase(text, analyze, corpus).occurrences(fields))]
@@ -177,6 +178,7 @@ class Matcher:
         if is_unspaced(text):
             yield from self._of_phrase(text, fields)
             return
+        yield from (form.term for form in analyze.closed_forms(text))
         for word in self._settings.spelling.wholes(text):
             if len(terms := analyze.phrase(word)) <= 1:
                 yield from self._terms(word)

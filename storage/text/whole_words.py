@@ -10,15 +10,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import partial, reduce
 from string import ascii_letters, digits
 from typing import Final
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
 from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.pieces import checked
 
-from .analysis import Analyzer
-from .corpus import Corpus, Counts, Postings
+from .analysis import Analyzer, ClosedForm
+from .corpus import K1, Corpus, Counts, Postings, idf
 from .tokens import blanks_except, normalized, pieces, split_at
 from .unspaced import UNSPACED
 
@@ -50,6 +53,37 @@ def joined_words(text: str, analyzer: Analyzer) -> Iterator[str]:
         for word in split_at(_BLANKS, _SEPARATING_COMMA.sub(" ", spaced)):
             if len(word) <= LENGTH_MAX and _JOINT.search(word) and len(analyzer.unstemmed(word)) > 1:
                 yield word
+
+
+def with_closed_forms(corpus: Corpus, terms: list[Postings], forms: Sequence[ClosedForm]) -> list[Postings]:
+    """Return the postings of some terms, in which a text with the closed form of a joined word has each of its parts.
+
+    *Wi-Fi* then finds *wifi* as well as it finds itself. As one more term, it would be only a third of the word.
+    """
+    closed: dict[str, set[str]] = {}
+    for form in checked(forms):
+        if form.term in corpus.version.vocabulary:
+            for part in form.parts:
+                closed.setdefault(part, set()).add(form.term)
+    if not closed:
+        return terms
+    found: list[Postings] = []
+    for term in checked(terms):
+        others = corpus.postings(sorted(closed.get(term.name, ())))
+        found.append(reduce(partial(_either, corpus), others, term))
+    return found
+
+
+def _either(corpus: Corpus, term: Postings, other: Postings) -> Postings:
+    """Add to the postings of a term the rows that have only another one."""
+    rows = distinct(np.concatenate((term.rows, other.rows)))
+    if len(rows) == len(term.rows):
+        return term
+    values = np.zeros(len(rows), np.result_type(term.values, other.values))
+    values[rows.searchsorted(other.rows)] = other.values
+    values[rows.searchsorted(term.rows)] = term.values
+    documents = len(corpus.among(rows))
+    return Postings(term.name, rows, values, documents, (K1 + 1) * float(idf(documents, corpus.size)))
 
 
 def share_of(word: str) -> float:

@@ -101,6 +101,12 @@ def imported_chat(db, clock, folder):
     import_file(db, write_chat(folder / "chat.json", "Where is Malmö?", "In Sweden"))
 
 
+@feature(*(f"[found.content for found in db.memory.recall({word!r})]" for word in ("Wi-Fi", "cabin")))
+def closed_forms(db, clock, folder):
+    """0.8.0 does not know the analyzer that has made the index, and builds it again."""
+    db.memory.store("The Wi-Fi in the cabin is called Pinecone")
+
+
 @feature("db.memory.erase(space='bo').total", "texts(db)", stores=("deleted_from.",))
 def space_with_deletions(db, clock, folder):
     db.memory.store("Bo keeps bees", space="bo")
