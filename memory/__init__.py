@@ -7,7 +7,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``.
   ``functions`` registers ``ai.embed`` and ``ai.embedding``.
   ``disclosure`` keeps memories and secrets out of the schema's examples.
-- ``operations/`` declares what users and models can call.
+- ``operations/`` declares what users and models can call, and ``selection`` the filters that they share.
 - ``sync/`` merges what other stores have said.
 - ``distilling/`` lets a language model turn sessions into facts.
 - ``recipes/`` declares the texts for a model. ``reminding/`` has the sources of a hook's, and ``transfer/`` imports.

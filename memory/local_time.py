@@ -150,6 +150,12 @@ def bound(time: DateTime) -> DateTime:
         return time
 
 
+def check_period(since: DateTime | None, until: DateTime | None) -> None:
+    """Raise ``ArgumentError`` if a period ends before it begins."""
+    if since is not None and until is not None and until.utc_ns() < since.utc_ns():
+        raise ArgumentError(f"`until`, {until}, is before `since`, {since}.")
+
+
 def is_announced(memory: Mapping[str, Any], now_ns: int) -> bool:
     """Return whether a memory is to hold only from a later time. Its ``at`` alone may come from a faster clock."""
     start = memory.get("valid_from")

@@ -1,123 +1,128 @@
-"""Filters shared by the read operations, and the record that listing operations return."""
+"""The filters of the read operations, each with its type, its description and its meaning.
+
+The third part of each annotation makes a ``Condition`` from the caller's value. Operations apply whatever conditions
+they get, so a new filter needs only its line here. In ``CommonFilters``, it reaches every operation that has filters.
+"""
 
 from __future__ import annotations
 
-import textwrap
-from collections.abc import Iterator, Mapping
-from typing import Annotated, Any, Final, TypedDict
-
-from memoradb.core.errors import ArgumentError
+from collections.abc import Callable, Mapping
+from functools import cache, partial
+from typing import Annotated, Any, Final, TypedDict, get_args, get_type_hints
 
 from .call import Call
-from .fields import to_value
-from .graph import metadata
-from .graph.projects import meant_project, names_under_other_homes, present_name
-from .graph.spaces import IN_SPACES, Further, Searched, searched
+from .graph.spaces import Further, Searched, searched
 from .inputs import Moment
-from .local_time import bound, local
-from .model.fields import Use, named
-from .model.status import has_status, status_of
-from .model.visibility import IS_ADMITTED
-from .model.withdrawals import REPEATS
-from .outputs import Remembered
-from .schema import CURRENT, Grade, MemoryType, Status
+from .local_time import check_period
+from .schema import Grade, MemoryType, Source, Status
+from .selecting.conditions import (
+    About,
+    AtLeast,
+    Condition,
+    HasMetadata,
+    HasType,
+    InProject,
+    InSession,
+    SaidBy,
+    Since,
+    Until,
+    equal_to,
+    of_one_type,
+    said_by_or_nobody,
+)
+from .selecting.request import Criteria
 
 
-class Selection(TypedDict, total=False):
-    """Filter options. A memory must satisfy all that are given."""
+class CommonFilters(TypedDict, total=False):
+    """The filters of every operation that has any. A memory must satisfy all that are given."""
 
-    types: Annotated[list[MemoryType] | list[str] | str | None, "Only memories of these types."]
-    speaker: Annotated[str | None, "Only memories from this speaker."]
-    session: Annotated[str | None, "Only memories from this session."]
+    session: Annotated[str | None, "Only memories from this session.", InSession]
+    since: Annotated[Moment | None, "Only memories from this time or later.", Since]
+    until: Annotated[Moment | None, "Only memories from before this time.", Until]
+
+
+class Selection(CommonFilters, total=False):
+    """The filters of ``recall``, ``context``, ``recent`` and ``concepts``, which read some spaces."""
+
+    types: Annotated[list[MemoryType] | list[str] | str | None, "Only memories of these types.", HasType]
+    speaker: Annotated[str | None, "Only memories from this speaker.", SaidBy]
     space: Searched
     spaces: Further
-    project: Annotated[str | None, "Only memories of this project; empty for those that apply to all projects."]
-    since: Annotated[Moment | None, "Only memories from this time or later."]
-    until: Annotated[Moment | None, "Only memories from before this time."]
-    importance: Annotated[Grade | int | str | None, "Minimum importance."]
-    confidence: Annotated[Grade | int | str | None, "Minimum confidence."]
+    project: Annotated[
+        str | None, "Only memories of this project; empty for those that apply to all projects.", InProject
+    ]
+    importance: Annotated[Grade | int | str | None, "Minimum importance.", partial(AtLeast, "importance")]
+    confidence: Annotated[Grade | int | str | None, "Minimum confidence.", partial(AtLeast, "confidence")]
     statuses: Annotated[
         list[Status] | list[str] | str | None, "Only these statuses; by default active, proposed and conflict."
     ]
-    metadata: Annotated[dict[str, Any] | None, "Only memories with these own fields. A list accepts any of its values."]
+    metadata: Annotated[
+        dict[str, Any] | None, "Only memories with these own fields. A list accepts any of its values.", HasMetadata
+    ]
 
 
-CONDITIONS: Final = {
-    "speaker": "toLower(m.speaker) = toLower($speaker)",
-    "session": "EXISTS { (m)-[:IN_SESSION]->(s:Session) WHERE s.id IN [$session, $session + ' in ' + m.space] }",
-    "since": "m.at >= $since",
-    "until": "m.at < $until",
-    "importance": "m.importance >= $importance",
-    "confidence": "m.confidence >= $confidence",
-}
-"""The MemQL predicate on ``m`` for each filter."""
+class BrowseFilters(CommonFilters, total=False):
+    """The filters of ``browse``, which reads all spaces."""
+
+    client: Annotated[str | None, "Only those that this client stored; empty for an unknown one.", equal_to("client")]
+    source: Annotated[str | None, "Only those of this origin; empty for none.", equal_to("source")]
+    space: Annotated[str | None, "Only those of this space; empty for none.", equal_to("space")]
+    project: Annotated[str | None, "Only those of this project; empty for those that apply to all projects.", InProject]
+    trust: Annotated[Grade | int | str | None, "Only those with exactly this trust.", equal_to("trust")]
+    type: Annotated[MemoryType | str | None, "Only those of this type.", of_one_type]
+    about: Annotated[str | None, "Only those about this topic, person or thing.", About]
+    speaker: Annotated[str | None, "Only those of this speaker; empty for none.", said_by_or_nobody]
 
 
-_OWN: Final = named(Use.SHOW)
-SHOWN: Final = f"""\
-RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
-  [label IN labels(m) WHERE label <> 'Memory'] AS type,
-  [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about,
-  head([(m)-[:{REPEATS}]->(other) | other.id]) AS repeats"""
-"""The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
+class StatisticsFilters(CommonFilters, total=False):
+    """The filters of ``statistics``, which reads all spaces. They apply to its ``total`` and ``groups``."""
+
+    source: Annotated[Source | str | None, "Only this origin.", equal_to("source")]
+    space: Annotated[str | None, "Only this space.", equal_to("space")]
 
 
-def spaces_of(call: Call, selection: Mapping[str, Any]) -> list[str]:
-    """Return the spaces that a selection searches."""
-    return searched(call, selection.get("space"), selection.get("spaces"))
+_OF_CORPUS: Final = ("space", "spaces", "statuses")
+"""The filters of ``Selection`` that are no conditions: they choose the corpus, and so affect the scores."""
 
 
-def selected_project(call: Call, name: str, spaces: list[str]) -> str | None:
-    """Return the project that the filter ``project`` selects. A model may give a short name."""
-    present = present_name(call, name, spaces)
-    return meant_project(call, present, spaces) if present and call.is_by_model else present
+def read_criteria(call: Call, selection: Selection) -> Criteria:
+    """Convert the filters that a caller has given to a read of some spaces."""
+    spaces = searched(call, selection.get("space"), selection.get("spaces"))
+    return Criteria(
+        spaces=spaces,
+        main_space=selection.get("space"),
+        statuses=tuple(selection.get("statuses") or ()),
+        conditions=read_conditions(call, Selection, selection, spaces),
+    )
 
 
-def condition_of(spaces: list[str]) -> str:
-    """Return ``IN_SPACES`` in its fastest form for these spaces."""
-    if spaces == [""]:
-        return "(m.space IS NULL OR m.space = '')"
-    return IN_SPACES if "" in spaces else "m.space IN $spaces"
+def read_conditions(
+    call: Call, declared: type, given: Mapping[str, Any], spaces: list[str] | None = None
+) -> tuple[Condition, ...]:
+    """Return a condition for each given filter. An empty list or map counts as not given.
+
+    ``declared`` is the class of this module that the operation takes. Names are looked up in ``spaces``, or in all.
+
+    Raises:
+        ArgumentError: the period ends before it begins, or a model names an unknown project.
+    """
+    check_period(given.get("since"), given.get("until"))
+    conditions: list[Condition] = []
+    for name, make_condition in meanings_in(declared).items():
+        value = given.get(name)
+        if value not in (None, [], {}):
+            conditions.append(make_condition(value).resolve(call, spaces))
+    return tuple(conditions)
 
 
-def check_period(selection: Mapping[str, Any]) -> None:
-    """Raise ``ArgumentError`` if the selected period ends before it begins."""
-    since, until = selection.get("since"), selection.get("until")
-    if since is not None and until is not None and until.utc_ns() < since.utc_ns():
-        raise ArgumentError(f"`until`, {until}, is before `since`, {since}.")
-
-
-def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
-    """Return a selection's WHERE condition on ``m``, and its parameters."""
-    check_period(selection)
-    given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
-    parts = [text for name, text in CONDITIONS.items() if name in given]
-    parameters = {name: to_value(given[name]) for name in CONDITIONS if name in given}
-    parameters |= {name: bound(given[name]) for name in ("since", "until") if name in given}
-    if types := given.get("types"):
-        parts.append(f"m:{'|'.join(sorted({type.capitalize() for type in types}))}")
-    spaces = parameters["spaces"] = spaces_of(call, selection)
-    parts.append(condition_of(spaces))
-    if "project" in given:
-        parts.append("coalesce(m.project, '') IN $project")
-        project = selected_project(call, given["project"], spaces)
-        parameters["project"] = [project or "", *names_under_other_homes(call, project)]
-    if given.get("metadata"):
-        parts.append(metadata.CONDITION)
-        parameters["metadata"] = metadata.wanted(given["metadata"])
-    if "statuses" in given:
-        parts.append(IS_ADMITTED)
-    return " AND ".join([has_status(call, given.get("statuses") or CURRENT), *parts]), parameters
-
-
-def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
-    """Run a statement that ends in ``SHOWN`` and yield its memories."""
-    for node, *own, labels, session, about, repeats in call.rows(text, **parameters):
-        values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
-        values["status"] = status_of(call, node)
-        values["metadata"] = metadata.fields_of(values.get("metadata"))
-        if "at" in values:
-            values["at"] = local(values["at"], call.zone)
-        values["repeats"] = repeats
-        type = labels[0].lower() if labels else "observation"
-        yield Remembered(**values, type=type, session=session[0] if session else None, about=about)
+@cache
+def meanings_in(declared: type) -> dict[str, Callable[[Any], Condition]]:
+    """Map the name of each filter in a class of this module to the function that makes its condition."""
+    meanings: dict[str, Callable[[Any], Condition]] = {}
+    for name, hint in get_type_hints(declared, include_extras=True).items():
+        _type, _description, *meaning = get_args(hint)
+        if meaning:
+            meanings[name] = meaning[0]
+        else:
+            assert declared is Selection and name in _OF_CORPUS, f"the filter `{name}` declares no condition"
+    return meanings

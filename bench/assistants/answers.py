@@ -19,8 +19,9 @@ from memoradb.exchange.transcripts import Turn, read_turns
 from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.outputs import Found
-from memoradb.memory.ranking.hits import find
 from memoradb.memory.ranking.turns import ACKNOWLEDGEMENT_MAX
+from memoradb.memory.search.recalling import find_memories
+from memoradb.memory.selecting.request import Criteria, SearchRequest
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 
@@ -71,7 +72,10 @@ def single_messages(database: memoradb.Database, questions: list[str]) -> list[l
     layer, procedure = MemoryLayer(), make_procedure("answers", (), (), list)
     engine = database.backend.query_engine
     with engine.storage.begin() as transaction, engine.context_of(procedure, Options(), transaction) as context:
-        return [find(Call(context, layer), question, 10, {}).result for question in questions]
+        requests = [
+            SearchRequest(question=question, criteria=Criteria(spaces=[""]), limit=10) for question in questions
+        ]
+        return [find_memories(Call(context, layer), request) for request in requests]
 
 
 def figures(database: memoradb.Database, asked: list[Turn], results: list[list[Found]]) -> tuple[float, float]:

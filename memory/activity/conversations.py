@@ -44,6 +44,18 @@ class Trigger(NamedTuple):
         return bool(self.command or self.files or self.output)
 
 
+class Asker(NamedTuple):
+    """The session that asks for a briefing or a reminder, and where its model works."""
+
+    current_project: Sequence[str] | None = None
+    branch: str | None = None
+    session: str | None = None
+    agent: str | None = None
+    """The id of a subagent of that session."""
+    space: str | None = None
+    spaces: Sequence[str] | None = None
+
+
 class Composed(NamedTuple):
     """The text of a briefing or a reminder."""
 
@@ -62,7 +74,7 @@ class Job(NamedTuple):
     """None for a briefing."""
     compose: Callable[..., Composed]
     """Takes a call, the conversation and this job."""
-    setting: Mapping[str, Any]
+    asker: Asker
     inputs: Mapping[str, Any]
     """As they are to be recorded."""
     time_ns: int

@@ -15,10 +15,11 @@ from ..call import Call
 from ..correcting.repeats import informed_replies
 from ..model.changing import Edit
 from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible
-from ..ranking.hits import find
 from ..schema import CURRENT, FORGOTTEN
+from ..search.recalling import find_memories
 from ..search.similar import TEXT_MAX, Similar
 from ..selecting.corpus import Corpus
+from ..selecting.request import Criteria, SearchRequest
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
 from ..text.secrets import without_marks
@@ -142,7 +143,8 @@ def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> It
     weights = searched.rarity(np.array([posting.documents for posting in postings]))
     rarities = dict(zip((posting.name for posting in postings), weights, strict=True))
     total = sum(rarities.values()) or 1
-    for other in find(call, text, limit, {"space": space or "", "statuses": _STATUSES}).result:
+    criteria = Criteria(spaces=searched.names, statuses=_STATUSES)
+    for other in find_memories(call, SearchRequest(question=text, criteria=criteria, limit=limit)):
         share = float(sum(rarities.get(term, 0) for term in set(analyze(without_marks(other.content)))) / total)
         if share >= SHARE_MIN:
             yield Similar(other.id, other.content, round(share, 3), other.why, other.source, other.trust)

@@ -20,6 +20,11 @@ SELF: Final = ("i", "me", "myself")
 
 _ENTITY: Final = "MATCH (e:Entity {{key: $key}}) WHERE {} RETURN e.name, e.aliases"
 _SPACES: Final = "MATCH (e:Entity) WHERE e.key IN $keys RETURN DISTINCT coalesce(e.space, '') AS space ORDER BY space"
+_IS_HERE: Final = "($spaces IS NULL OR coalesce(n.space, '') IN $spaces)"
+_ENTITY_NODES: Final = f"MATCH (n:Entity {{key: $key}}) WHERE {_IS_HERE} RETURN id(n)"
+_CONCEPT_NODES: Final = f"MATCH (n:Concept {{key: $key}}) WHERE {_IS_HERE} RETURN id(n)"
+_ALIAS_NODES: Final = f"""\
+MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) AND {_IS_HERE} RETURN id(n)"""
 
 
 def key_of(name: str) -> str:
@@ -104,3 +109,14 @@ CASE WHEN NOT toLower(coalesce(m.speaker, '')) IN {["", *SELF]} THEN m.speaker
 """``speaker_of`` in MemQL."""
 IS_OF_SUBJECT: Final = f"m.subject IN $subjects AND (NOT m.subject IN $selves OR toLower({SPEAKER}) IN $speakers)"
 """The MemQL predicate on ``m`` for the facts of one subject under any of its names."""
+
+
+def named_nodes(call: Call, name: str, spaces: list[str] | None = None) -> list[int]:
+    """Return the node ids of entities and concepts with this name or a joined one or, failing that, alias."""
+    spaces, found = spaces and list(dict.fromkeys(around(call, space) for space in spaces)), list[int]()
+    for space in spaces_naming(call, name) if spaces is None else spaces:
+        names = Names(call, space)
+        keys = [key_of(one) for one in names.same(name if names.entity(name) else names.meant(name, {}))]
+        found += [id for key in keys for (id,) in call.rows(_ENTITY_NODES, key=key, spaces=[space])]
+    found += [id for (id,) in call.rows(_CONCEPT_NODES, key=key_of(name), spaces=spaces)]
+    return found or [id for (id,) in call.rows(_ALIAS_NODES, key=name.lower(), spaces=spaces)]

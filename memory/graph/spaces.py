@@ -43,6 +43,13 @@ def searched(call: Call, space: str | None, others: Iterable[str] | None = None)
     return sorted(name for name in names if isinstance(name, str))
 
 
+def condition_of(spaces: list[str]) -> str:
+    """Return ``IN_SPACES`` in its fastest form for these spaces."""
+    if spaces == [""]:
+        return "(m.space IS NULL OR m.space = '')"
+    return IN_SPACES if "" in spaces else "m.space IN $spaces"
+
+
 def written(call: Call, space: str | None) -> str | None:
     """Return the space that a write names, or else the caller's home. Raise an error if it may not write there."""
     if (rights := call.context.caller.spaces) is None:

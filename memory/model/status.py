@@ -6,13 +6,13 @@ Reads never write, so the property ``status`` does not tell it alone. A memory w
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.values import Element
 
 from ..local_time import has_passed
-from ..schema import CURRENT
+from ..schema import CURRENT, IS_MEMORY
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 _IS_CURRENT: Final = f"m.status IN {list(CURRENT)}"
 _HAS_EXPIRED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND {_IS_CURRENT}"
+_HAS_PASSED: Final = "coalesce(m.valid_to <= datetime(), false)"
+_LACKS_STATUS: Final = f"m.status IS NULL AND {IS_MEMORY}"
 
 # NumPy and the storage are imported inside the functions: code that only reads the declarations does not need them.
 
@@ -71,6 +73,17 @@ def has_status(call: Call, statuses: Iterable[str] = CURRENT) -> str:
     if lapsed == f"({_HAS_EXPIRED})":  # most memories have no end, and that is quick to test
         return f"(m.status IN {names} AND (m.valid_to IS NULL OR NOT coalesce({lapsed}, false)))"
     return f"(m.status IN {names} AND NOT coalesce({lapsed}, false))"
+
+
+def is_listed_with(call: Call, statuses: Collection[str]) -> str:
+    """Like ``has_status``, but a memory that plain MemQL wrote without a status counts as active, as in a search."""
+    # With `coalesce`, the planner would expect few rows, and `recent` would not read them in the order of an index.
+    alternatives = [has_status(call, statuses)]
+    if "active" in statuses:
+        alternatives.append(f"{_LACKS_STATUS} AND NOT {_HAS_PASSED}")
+    if "ended" in statuses:
+        alternatives.append(f"{_LACKS_STATUS} AND {_HAS_PASSED}")
+    return f"({' OR '.join(alternatives)})"
 
 
 def may_lapse(view: GraphView) -> bool:

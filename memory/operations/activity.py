@@ -18,10 +18,10 @@ from ..activity.sessions import RecordedSession, sessions_of
 from ..call import Call
 from ..fields import Choice
 from ..inputs import Moment
+from ..local_time import check_period
 from ..operation import Range, Written, operation
 from ..operation_result import OperationResult
 from ..schema import CURRENT
-from ..selection import check_period
 from .questions import Client, Mentioned, Question, log_of, mentioned, question_of, wording_of
 
 if TYPE_CHECKING:
@@ -227,7 +227,7 @@ def undo_span(
     If another change, a decision or a derived memory depends on one of them, nothing is undone.
     """
     assert isinstance(since, DateTime) and isinstance(until, DateTime | None) and call.context.past is not None
-    check_period({"since": since, "until": until})
+    check_period(since, until)
     start_us, end_us = since.utc_ns() // 1_000, until.utc_ns() / 1_000 if until else inf
     call.context.past.history.position_at(start_us - 1)  # raises unless the whole span is retained
     later = takewhile(lambda digest: digest.time_us >= start_us, _journal(call).newest(call, call.context.position))

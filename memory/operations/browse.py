@@ -8,12 +8,14 @@ from memoradb.core.temporal import DateTime
 from memoradb.core.values import Element
 
 from ..call import Call
+from ..graph.names import named_nodes
 from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Skip, operation
 from ..outputs import Remembered
 from ..response import Given, Response, give
-from ..search.traversal import Connection, connections, named_nodes
-from ..selection import SHOWN, Selection, conditions, shown
+from ..search.remembered import SHOWN, shown
+from ..search.traversal import Connection, connections
+from ..selection import Selection, read_criteria
 
 SAMPLE: Final = 256
 SAMPLED_MIN: Final = 30_000
@@ -25,7 +27,7 @@ def recent(
     call: Call, *, limit: Limit = 10, skip: Skip = 0, **selection: Unpack[Selection]
 ) -> Response[list[Remembered]]:
     """List the most recent memories, newest first."""
-    where, parameters = conditions(call, selection)
+    where, parameters = read_criteria(call, selection).predicate(call)
     if floor := _sampled_time(call, where, parameters, skip + limit):
         where, parameters["floor"] = f"coalesce(m.at >= $floor, true) AND {where}", floor
     text = f"""\
@@ -61,13 +63,14 @@ def concepts(
     **selection: Unpack[Selection],
 ) -> Response[list[Remembered]]:
     """Find memories about named topics, people or things, ordered by how many names match, then newest first."""
-    where, parameters = conditions(call, selection)
+    criteria = read_criteria(call, selection)
+    where, parameters = criteria.predicate(call)
     text = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
 MATCH (n)<-[:ABOUT]-(m:Memory) WHERE {where}
 WITH m, count(n) AS shared ORDER BY shared DESC, m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
-    nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name, parameters["spaces"])))
+    nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name, criteria.spaces)))
     parameters |= {"nodes": nodes, "skip": skip, "limit": limit}
     return give(list(shown(call, text, parameters)) if nodes else [])
 

@@ -15,7 +15,7 @@ from ..fields import Choice
 from ..graph.facts import said_ahead, topics_of
 from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
-from ..graph.spaces import Further, Searched, searched
+from ..graph.spaces import Further, Searched, condition_of, searched
 from ..ids import time_of_id
 from ..inputs import Moment
 from ..local_time import bound
@@ -25,7 +25,6 @@ from ..operation import Limit, Skip, StaleMark, Written, operation
 from ..operation_result import OperationResult
 from ..response import Given, Response
 from ..schema import CURRENT, IS_MEMORY, make_schema
-from ..selection import condition_of
 from .curate import Reason
 
 _BELIEVED: Final = [*CURRENT, "ended"]

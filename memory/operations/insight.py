@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import Annotated, Any, Final, TypedDict, Unpack
+from collections.abc import Sequence
+from typing import Annotated, Any, Final, Unpack
 
 import msgspec
 
@@ -11,16 +12,15 @@ from memoradb.core.pieces import paced
 from memoradb.core.temporal import Date, DateTime, at_instant
 
 from ..call import Call
-from ..fields import Choice, to_value
-from ..inputs import Moment
-from ..local_time import bound
+from ..fields import Choice
 from ..model.status import has_lapsed
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
 from ..response import Given, Response
-from ..schema import CURRENT, Source
-from ..selection import CONDITIONS, check_period
+from ..schema import CURRENT
+from ..selecting.conditions import Condition, Predicate, all_of
+from ..selection import StatisticsFilters, read_conditions
 
 _PERIODS: Final = ("day", "week", "month")
 _GROUPS: Final = {"source": "m.source", "client": "m.client", "session": "s.id", "space": "m.space"}
@@ -38,7 +38,6 @@ _NAME: Final = "DISTINCT CASE WHEN n:Memory THEN id(n) ELSE n.{} END"
 _FIRST: Final = """\
 MATCH (m:Memory) WHERE m.at IS NOT NULL AND m.status IS NOT NULL
 WITH m.at AS at ORDER BY at {} LIMIT 1 RETURN max(at)"""
-_CONDITIONS: Final = CONDITIONS | {"source": "m.source = $source", "space": "m.space = $space"}
 _DISPUTED: Final = "MATCH (m:Memory)-[:CONTRADICTS]-(:Memory) RETURN collect(DISTINCT id(m))"
 _USED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN collect(id(m))"
 _FATES: Final = """\
@@ -50,16 +49,6 @@ class Grouping(Choice):
     """What ``statistics`` groups by."""
 
     NAMES = (*_PERIODS, *_GROUPS)
-
-
-class Scope(TypedDict, total=False):
-    """The memories that ``total`` and ``groups`` count."""
-
-    since: Annotated[Moment | None, "Only memories from this time or later."]
-    until: Annotated[Moment | None, "Only memories from before this time."]
-    source: Annotated[Source | str | None, "Only this origin."]
-    session: Annotated[str | None, "Only this session."]
-    space: Annotated[str | None, "Only this space."]
 
 
 class Group(OperationResult, msgspec.Struct):
@@ -100,7 +89,7 @@ def statistics(
     *,
     zone: Annotated[str | None, "The time zone of the periods; by default the store's."] = None,
     limit: Limit = 30,
-    **scope: Unpack[Scope],
+    **filters: Unpack[StatisticsFilters],
 ) -> Response[Statistics]:
     """Count the memories, sessions and topics in all spaces.
 
@@ -130,25 +119,25 @@ def statistics(
         oldest,
         newest,
     )
-    if (given := {name: value for name, value in scope.items() if value is not None}) or by:
-        found.total, groups = _groups(call, by, zone or call.zone or "Z", given)
+    conditions = read_conditions(call, StatisticsFilters, filters)
+    if conditions or by:
+        found.total, groups = _groups(call, by, zone or call.zone or "Z", conditions)
         found.groups, first = groups[:limit], call.state.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
     return Response(found, Given())
 
 
-def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tuple[Group, list[Group]]:
+def _groups(call: Call, by: str | None, zone: str, conditions: Sequence[Condition]) -> tuple[Group, list[Group]]:
     """Return the total, and the groups: periods newest first, others largest first."""
-    check_period(scope)
-    parameters = {name: bound(one) if isinstance(one, DateTime) else to_value(one) for name, one in scope.items()}
+    is_counted = Predicate(f"m.status IS NOT NULL AND {IS_ADMITTED}", {})
+    where, parameters = all_of([is_counted, *(condition.predicate(call) for condition in conditions)])
     given = call.state.question_log.given()
     parameters["used"] = call.rows(_USED, ids=sorted(given.to_anyone))[0][0]
     parameters["printed"] = call.rows(_USED, ids=sorted(given.to_anyone - given.to_assistants))[0][0]
-    where = ["m.status IS NOT NULL", IS_ADMITTED, *map(_CONDITIONS.__getitem__, scope)]
     key = _QUARTER_HOUR if by in _PERIODS else _GROUPS.get(by or "", "null")
     ((now,),) = call.rows("RETURN datetime({timezone: $zone})", zone=zone)
     lines = [
-        f"MATCH (m:Memory) WHERE {' AND '.join(where)}",
+        f"MATCH (m:Memory) WHERE {where}",
         *["OPTIONAL MATCH (m)-[:IN_SESSION]->(s)"] * (by == "session"),
         f"RETURN {key}, {_FATES}",
     ]

@@ -21,8 +21,8 @@ from ..operation_result import OperationResult
 from ..outputs import Remembered
 from ..response import Given, Response
 from ..schema import BOOKKEEPING, IS_MEMORY
+from ..search.remembered import SHOWN, shown
 from ..search.similar import similar_to
-from ..selection import SHOWN, shown
 from ..storing.rejection import KEYS
 from ..upgrading import TOOL, is_upgrade
 from .listing import EXCERPT, LISTED, Listed, listed, with_values

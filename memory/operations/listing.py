@@ -4,32 +4,30 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Annotated, Any, Final, TypedDict, Unpack
+from collections.abc import Sequence
+from typing import Annotated, Any, Final, Unpack
 
 from msgspec import Struct
 
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..fields import Choice, to_value
-from ..graph.projects import names_under_other_homes, present_name
-from ..inputs import Moment
-from ..local_time import bound
-from ..model.conversation import session_in
+from ..fields import Choice
 from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading, own_text
 from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, StaleMark, operation
 from ..operation_result import OperationResult
-from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
-from ..search.traversal import named_nodes
+from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Status
 from ..search.typed_words import searches_for
+from ..selecting.conditions import OneOf, OnProperty, Predicate, all_of, default_of
+from ..selection import BrowseFilters, read_conditions
 
 EXCERPT: Final = 300
 """Leading characters of a memory that lists show, after its headings."""
 _FETCHED: Final = HEADING_MAX + len(SEPARATOR) + EXCERPT + 1
 """Leading characters that suffice to cut any text, and to see whether it goes on."""
-_FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "speaker": "", "trust": 3}
-"""The properties whose values are counted, each with the value that stands for null."""
+_FACETS: Final = ("client", "source", "space", "project", "speaker", "trust")
+"""The properties whose values are counted."""
 _FLAGS: Final = ("pinned", "locked", "hidden")
 _STATUS: Final = "coalesce(m.status, 'active')"
 _ORDERS: Final = {
@@ -58,21 +56,6 @@ class State(Choice):
     """A status, a flag, or a group of statuses."""
 
     NAMES = ("current", "all", *_FLAGS, *Status.NAMES)
-
-
-class Filters(TypedDict, total=False):
-    """The filters of ``browse``."""
-
-    client: Annotated[str | None, "Only those that this client stored; empty for an unknown one."]
-    source: Annotated[str | None, "Only those of this origin; empty for none."]
-    space: Annotated[str | None, "Only those of this space; empty for none."]
-    project: Annotated[str | None, "Only those of this project; empty for those that apply to all projects."]
-    trust: Annotated[Grade | int | str | None, "Only those with exactly this trust."]
-    type: Annotated[MemoryType | str | None, "Only those of this type."]
-    about: Annotated[str | None, "Only those about this topic, person or thing."]
-    session: Annotated[str | None, "Only those of this session."]
-    since: Annotated[Moment | None, "Only those from this time or later."]
-    speaker: Annotated[str | None, "Only those of this speaker; empty for none."]
 
 
 class Listed(OperationResult, Struct):
@@ -118,84 +101,85 @@ def browse(
     order: Annotated[Order | str, "Without `search`, best means newest. By trust, the lowest comes first."] = "best",
     limit: Limit = 50,
     skip: Skip = 0,
-    **filters: Unpack[Filters],
+    **filters: Unpack[BrowseFilters],
 ) -> Page:
     """List the memories of all spaces page by page, with counts for the filters."""
-    given: dict[str, Any] = {name: to_value(value) for name, value in filters.items() if value is not None}
-    if given.get("project"):
-        given["project"] = present_name(call, given["project"])
-    parameters = given | {"skip": skip, "limit": limit}
-    match, conditions = "MATCH (m:Memory)", [IS_MEMORY]
-    if "type" in given:
-        conditions.append(f"m:{given['type'].capitalize()}")
-    if "since" in given:
-        conditions.append("m.at >= datetime($since)")
-        parameters["since"] = str(bound(given["since"]))
-    if "session" in given and given.get("space"):
-        match += ", (m)-[:IN_SESSION]->(s:Session)"
-        conditions.append("s.id IN $session")
-        parameters["session"] = [given["session"], session_in(given["session"], given["space"])]
-    elif "session" in given:
-        match += ", (m)-[:IN_SESSION]->(:Session {id: $session})"
-    if "about" in given:
-        match += ", (m)-[:ABOUT]->(topic)"
-        conditions.append("id(topic) IN $about")
-        parameters["about"] = named_nodes(call, given["about"])
+    # A facet's own filter does not apply to its counts, so the statement that counts has only the other filters.
+    facets: list[OneOf] = []
+    predicates = [Predicate(IS_MEMORY, {})]
+    for condition in read_conditions(call, BrowseFilters, filters):
+        one_of = condition.as_one_of(call) if isinstance(condition, OnProperty) else None
+        if one_of and one_of.key in _FACETS:
+            facets.append(one_of)
+        else:
+            predicates.append((one_of or condition).predicate(call))
 
+    match = "MATCH (m:Memory)"
     searches = searches_for(call, search or "")
     if searches:
         match += f" SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) SCORE AS score"
     elif search:
-        conditions.append("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)")
-    distinct = "DISTINCT " * ("about" in given)  # an entity and a concept may share a name
-    keys = ", ".join(f"m.{name}" for name in ("status", *_FLAGS, *_FACETS))
-    lapsed = has_lapsed(call)
-    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {lapsed}, {keys}"
-    groups: list[tuple[Any, ...]] = []
-    for text in searches or [search]:
-        parameters["search"] = text
-        if groups := call.rows(counting, **parameters):
-            break
-    chosen = {name: [given[name]] for name in _FACETS if name in given}
-    if given.get("project"):
-        chosen["project"] += names_under_other_homes(call, given["project"])
-    counts = _counts(groups, {"state": [state]} | chosen)
+        predicates.append(Predicate("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)", {}))
 
-    parameters |= chosen
-    for name, null in _FACETS.items():
-        if name in given:
-            equal = f"m.{name} IN ${name}"
-            conditions.append(f"(m.{name} IS NULL OR {equal})" if given[name] == null else equal)
-    if state in _FLAGS:
-        conditions.append(f"m.{state} = true")
-    elif state == "ended":
-        conditions.append(f"(m.status = 'ended' OR {lapsed})")
-    elif state != "all":
-        if any(is_lapsed for _, is_lapsed, *_ in groups):
-            conditions.append(f"NOT coalesce({lapsed}, false)")
-        conditions.append(f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}")
-    where = "\n  AND ".join(conditions)
+    lapsed = has_lapsed(call)
+    keys = ", ".join(f"m.{name}" for name in ("status", *_FLAGS, *_FACETS))
+    where, parameters = all_of(predicates)
+    counting = f"{match}\nWHERE {where}\nRETURN count(m), {lapsed}, {keys}"
+    groups: list[tuple[Any, ...]] = []
+    words = search
+    for words in searches or [search]:
+        if groups := call.rows(counting, **parameters, search=words):
+            break
+    counts = _count_facets(groups, {"state": [state]} | {facet.key: facet.values for facet in facets})
+
+    predicates += [facet.predicate(call) for facet in facets]
+    any_has_lapsed = any(is_lapsed for _, is_lapsed, *_ in groups)
+    predicates += [Predicate(text, {}) for text in _select_state(state, lapsed, any_has_lapsed)]
+    where, parameters = all_of(predicates, separator="\n  AND ")
+    parameters |= {"search": words, "skip": skip, "limit": limit}
     ordering = _ORDERS["newest" if order == "best" and not searches else order]
-    kept = distinct + ("m, score" if searches else "m")
+    kept = "m, score" if searches else "m"
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(call, row) for row in call.rows(text, **parameters)]
     return Page(memories, counts["state"].get(state, 0), counts, with_values(call, text, parameters))
 
 
-def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, list[Any]]) -> dict[str, dict[str, int]]:
-    """Count each filter's values among the groups that pass all the other filters."""
+def _select_state(state: str, lapsed: str, any_has_lapsed: bool) -> list[str]:
+    """Return the predicates on ``m`` for a state. ``lapsed`` is the one for a lapsed memory."""
+    if state == "all":
+        return []
+    if state in _FLAGS:
+        return [f"m.{state} = true"]
+    if state == "ended":
+        return [f"(m.status = 'ended' OR {lapsed})"]
+    has_status = f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}"
+    return [f"NOT coalesce({lapsed}, false)", has_status] if any_has_lapsed else [has_status]
+
+
+def _count_facets(groups: list[tuple[Any, ...]], chosen: dict[str, Sequence[Any]]) -> dict[str, dict[str, int]]:
+    """Count each facet's values among the groups that have the ``chosen`` values of all other facets."""
     counts = {name: Counter[str]() for name in ("state", *_FACETS)}
     for count, is_lapsed, status, pinned, locked, hidden, *facets in groups:
         status = "ended" if is_lapsed else str(status or "active")
         states = {"all": True, status: True, "current": status in CURRENT, "pinned": pinned, "locked": locked}
         states["hidden"] = hidden
         values = {"state": [state for state, holds in states.items() if holds is True]}
-        values |= {name: [str(value or null)] for (name, null), value in zip(_FACETS.items(), facets, strict=True)}
+        values |= {name: [str(value or default_of(name))] for name, value in zip(_FACETS, facets, strict=True)}
         failed = {name for name, wanted in chosen.items() if set(values[name]).isdisjoint(map(str, wanted))}
         for name, counter in counts.items():
             if failed <= {name}:
                 counter.update(dict.fromkeys(values[name], count))
+    counts["speaker"] = _merge_spellings(counts["speaker"])
     return {name: dict(counter.most_common()) for name, counter in counts.items()}
+
+
+def _merge_spellings(speakers: Counter[str]) -> Counter[str]:
+    """Count the names that differ only in case under the commonest of them, since the filter selects them all."""
+    spellings: dict[str, str] = {}
+    merged = Counter[str]()
+    for name, count in speakers.most_common():
+        merged[spellings.setdefault(name.casefold(), name)] += count
+    return merged
 
 
 def listed(call: Call, row: Any) -> Listed:
@@ -215,6 +199,11 @@ def with_values(call: Call, text: str, parameters: dict[str, Any]) -> str:
     """Replace a statement's parameters with literals, so that it runs as it is."""
     from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
 
-    parameters = parameters | call.constants
-    literals = {name: (print_string if isinstance(value, str) else str)(value) for name, value in parameters.items()}
-    return re.sub(r"\$(\w+)", lambda found: literals[found[1]], text)
+    def print_value(name: re.Match[str]) -> str:
+        value = values[name[1]]
+        if isinstance(value, DateTime):
+            return f"datetime({print_string(str(value))})"
+        return print_string(value) if isinstance(value, str) else str(value)
+
+    values = parameters | call.constants
+    return re.sub(r"\$(\w+)", print_value, text)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Annotated, Any, Unpack
+from typing import Annotated, Unpack
+
+from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
 
@@ -11,16 +12,14 @@ from ..call import Call
 from ..graph.projects import Current, present_names
 from ..graph.spaces import Further, Searched, searched
 from ..ids import time_of_id
-from ..model.lists import has_lists
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
-from ..outputs import Context, Found, Quote
-from ..ranking.hits import find
-from ..ranking.stages import recall_stages
-from ..response import Given, Response, give
-from ..search.opening import is_memory, opened
+from ..outputs import Context, Found
+from ..ranking.profiling import recall_stages
+from ..response import Response, give
 from ..search.similar import Similar, similar_to
-from ..selection import Selection, spaces_of
+from ..selecting.request import ContextRequest, SearchRequest
+from ..selection import Selection, read_criteria
 
 _Question = Annotated[str | None, "What you want to know, in plain words. Omit it to list memories, stored ones first."]
 _Branch = Annotated[
@@ -57,62 +56,41 @@ def recall(
             "`databases` needs a server with several databases, and does not work in a statement of your own.",
             hint="Use it with the method, route or command `recall`, on `memoradb serve --databases`.",
         )
-    if call.is_by_model and question is not None:
-        from ..ranking.listing import listed_types  # loads NumPy
+    # These load NumPy, which code that only reads the declarations does not need.
+    from ..search.opening import is_memory
+    from ..search.recalling import recall_by_id, recall_memories
 
+    if call.is_by_model and question and not id:  # it often passes an id as the question
         words = question.strip()
         if time_of_id(words) and is_memory(call, words):
-            id = id or words
-        elif not words or (types := listed_types(words)) == []:
-            question = None
-        elif types and find(call, None, 1, {**selection, "types": selection.get("types") or types}).result:
-            question, selection["types"] = None, selection.get("types") or types
-    missing = 0
+            id = words
     if id:
+        spaces = searched(call, selection.get("space"), selection.get("spaces"))
         names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
-        found = opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:]
-        given = _given(call, found, None, {})
+        response = recall_by_id(call, id, spaces if names_spaces else None, skip)
     else:
-        chosen = {**selection, "current_project": current_project, "current_session": current_session}
-        chosen["other_words"] = other_words
-        extend = None
-        if call.is_by_model:
-            from ..threads.later_words import with_later_words  # loads NumPy
-
-            extend = with_later_words
-        page = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True, extend=extend)
-        found = page.result
-        missing = page.missing
-        given = _given(call, found, question, selection, has_sections=question is not None)
+        request = SearchRequest(
+            question=question,
+            criteria=read_criteria(call, selection),
+            limit=limit,
+            skip=skip,
+            fit_min=min_fit,
+            other_words=str(other_words or ""),
+            current_project=current_project or (),
+            current_session=current_session,
+        )
+        spaces = request.criteria.spaces
+        response = recall_memories(call, request)
     if branch:
-        from ..search.branches import Branch  # loads NumPy
+        from ..search.branches import Branch  # few searches need git
 
-        found = Branch(call, current_project, branch).marked(found)
-    if call.is_by_model and found:
-        from ..reminding.changes import note_recalled  # loads NumPy
+        response = replace(response, result=Branch(call, current_project, branch).marked(response.result))
+    if call.is_by_model and response.result and response.given:
+        from ..reminding.changes import note_recalled  # only a model has a session
 
-        ids = [id for id, _ in given.texts]
-        note_recalled(call, ids, current_session, spaces_of(call, selection), current_project or ())
-    return Response(found, given, missing)
-
-
-def _given(
-    call: Call, found: list[Found], question: str | None, selection: Mapping[str, Any], *, has_sections: bool = True
-) -> Given:
-    """Add the sections of notes to the results, and record all that they quote as given."""
-    quotes: list[Found | Quote] = []
-    for memory in found:
-        quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up))
-    if has_sections and any(memory.heading for memory in found):
-        from ..packing.sections import with_sections  # loads NumPy
-
-        quotes += with_sections(call, found, question, selection)
-    if has_lists(call.context.view):
-        from ..packing.sections import with_lists  # loads NumPy
-
-        quotes += with_lists(call, found, is_opened=has_sections and question is None)
-    ids = {memory.id for memory in found}
-    return Given.of([*found, *{quote.id: quote for quote in quotes if quote.id not in ids}.values()])
+        ids = [given_id for given_id, _ in response.given.texts]
+        note_recalled(call, ids, current_session, spaces, current_project or ())
+    return response
 
 
 @operation()
@@ -157,5 +135,13 @@ def context(
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
     from ..recipes.context import context_of  # loads NumPy
 
-    placed = {**selection, "current_project": current_project, "branch": branch}
-    return context_of(call, task, words, min_fit, placed, recent=recent)
+    request = ContextRequest(
+        task=task,
+        criteria=read_criteria(call, selection),
+        words_max=words,
+        fit_min=min_fit,
+        current_project=current_project or (),
+        branch=branch,
+        wants_newest=recent,
+    )
+    return context_of(call, request)

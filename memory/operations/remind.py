@@ -10,16 +10,15 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
 
-from ..activity.conversations import Answer, Composed, Conversation, Job, Prompted, Trigger
+from ..activity.conversations import Answer, Asker, Composed, Conversation, Job, Prompted, Trigger
 from ..activity.question_log import COMPACTED
 from ..call import Call
 from ..graph.projects import present_names
-from ..graph.spaces import Further, Searched
+from ..graph.spaces import Further, Searched, searched
 from ..operation import Range, operation
 from ..operation_result import OperationResult
 from ..response import Given, Response
 from ..schema import BRIEFING_BYTES, CURRENT
-from ..selection import spaces_of
 from ..text.redacting import without_private
 from ..writing.lines import POSTPONED, remark_line
 
@@ -73,13 +72,14 @@ def briefing(
     That is the pinned memories, what matters most about the user, the preferences, the project's rules and decisions,
     what is due, and where the last sessions on the branch stopped.
     """
+    asker = Asker(**setting)
     if rules:
         from ..recipes.briefing import rules_as_markdown  # loads NumPy
 
-        return _as_briefing(rules_as_markdown(_offer(call, setting, Conversation())))
+        return _as_briefing(rules_as_markdown(_offer(call, asker, Conversation())))
     if assistant:
-        return _preview(call, assistant, budget, setting)
-    conversation = _conversation(call, setting)
+        return _preview(call, assistant, budget, asker)
+    conversation = _conversation(call, asker)
     given = None
     if compacted:
         conversation.compact()
@@ -91,7 +91,7 @@ def briefing(
         return Response(Briefing("", []), given)
     if notice := _postponed(call):
         return Response(Briefing(notice, []), given)
-    job = _job(call, None, partial(_for_start, budget=budget), setting)
+    job = _job(call, None, partial(_for_start, budget=budget), asker)
     composed = _answer(call, conversation, job, event)
     if compacted and event and conversation.outbox:  # the briefing gets an entry of its own when it is delivered
         _note_compaction(call, job)
@@ -103,7 +103,7 @@ def _as_briefing(composed: Composed) -> Response[Briefing]:
     return Response(Briefing(composed.text, composed.ids), composed.given)
 
 
-def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Response[Briefing]:
+def _preview(call: Call, assistant: str, budget: int, asker: Asker) -> Response[Briefing]:
     """Return the briefing of a new session of an assistant, as its hook would ask for it."""
     from memoradb.clients.registry import ASSISTANTS  # declarations must load without them
 
@@ -116,8 +116,8 @@ def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Response[
         return Response(Briefing(notice, []))
     if "budget" not in call.named and (room_bytes := ASSISTANTS[assistant].hooks.briefing_bytes):
         budget = room_bytes - REQUEST_BYTES
-    offer = _offer(call, setting, Conversation(), assistant=assistant)
-    _brief(offer, budget, setting)
+    offer = _offer(call, asker, Conversation(), assistant=assistant)
+    _brief(offer, budget, asker)
     return _as_briefing(offer.hand_over())
 
 
@@ -145,20 +145,22 @@ def remind(
     **setting: Unpack[Setting],
 ) -> Response[Reminder]:
     """Return the memories that fit a user's prompt, or nothing."""
-    prompt, conversation = without_private(prompt), _conversation(call, setting)
+    asker = Asker(**setting)
+    prompt = without_private(prompt)
+    conversation = _conversation(call, asker)
     trigger = Trigger(prompt, command or "", files or [], output or "")
     if trigger.is_tool_call:
         compose = partial(_for_action, trigger=trigger, worktree=worktree)
     else:
-        conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
+        conversation.prompted = Prompted(call.context.now_ns, call.client or "", asker.current_project or ())
         briefing_bytes = (budget or BRIEFING_BYTES) if brief else 0
         compose = partial(_for_prompt, prompt=prompt, min_fit=min_fit, briefing_bytes=briefing_bytes, worktree=worktree)
-    job = _job(call, trigger, compose, setting)
+    job = _job(call, trigger, compose, asker)
     if late:
-        if setting.get("session"):
+        if asker.session:
             conversation.miss(job)
         return Response(Reminder("", [], 0.0))
-    is_new = trigger.is_tool_call or conversation.is_new(hash((setting.get("space"), prompt)), turn, job.time_ns)
+    is_new = trigger.is_tool_call or conversation.is_new(hash((asker.space, prompt)), turn, job.time_ns)
     if notice := _postponed(call):
         return Response(Reminder(notice if is_new and not trigger.is_tool_call else "", [], 0.0))
     if not (is_new or conversation.outbox):
@@ -176,7 +178,7 @@ def deliver(
     **setting: Unpack[Setting],
 ) -> Briefing:
     """Hand the hook the texts that wait for its session, or count them as delivered."""
-    outbox = _outbox(call, _conversation(call, setting))
+    outbox = _outbox(call, _conversation(call, Asker(**setting)))
     if written:
         outbox.confirm(event)
     return Briefing(*_joined([] if written or _postponed(call) else outbox.take(event)))
@@ -194,9 +196,9 @@ def _note_compaction(call: Call, job: Job) -> None:
         call.state.question_log.add(note)
 
 
-def _job(call: Call, trigger: Trigger | None, compose: partial[Composed], setting: Any) -> Job:
+def _job(call: Call, trigger: Trigger | None, compose: partial[Composed], asker: Asker) -> Job:
     call.recorded |= {"event": None, "late": None}
-    return Job(trigger, compose, setting, {**call.inputs, **call.recorded}, call.context.now_ns)
+    return Job(trigger, compose, asker, {**call.inputs, **call.recorded}, call.context.now_ns)
 
 
 def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> Composed:
@@ -227,13 +229,13 @@ def _postponed(call: Call) -> str:
 
 def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> Composed:
     """Return the briefing, or only the corrections if the session has had it."""
-    offer = _offer(call, job.setting, conversation)
+    offer = _offer(call, job.asker, conversation)
     if conversation.is_briefed:
         _correct(offer, conversation, budget)
     else:
         _correct(offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
-        _brief(offer, budget, job.setting)
-    return _handed_over(offer, conversation, job.setting, is_briefed=True)
+        _brief(offer, budget, job.asker)
+    return _handed_over(offer, conversation, job.asker, is_briefed=True)
 
 
 def _for_prompt(
@@ -249,19 +251,19 @@ def _for_prompt(
     from ..packing.offer import TEXT_BYTES_MAX
     from ..recipes.reminder import STORED_BYTES, add_reminders  # loads NumPy
 
-    offer = _offer(call, job.setting, conversation, worktree, prompt)
+    offer = _offer(call, job.asker, conversation, worktree, prompt)
     if briefing_bytes and not conversation.is_briefed:
         _correct(offer, conversation, BEFORE_BRIEFING_BYTES)
-        _brief(offer, briefing_bytes, job.setting)
+        _brief(offer, briefing_bytes, job.asker)
     else:
         _correct(offer, conversation)
-    _brief_on_entering(offer, conversation, job.setting)
+    _brief_on_entering(offer, conversation, job.asker)
     fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size
     if room_bytes > 0:
         fit = add_reminders(offer, prompt, min_fit, is_first=not conversation.prompts)
     if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
         conversation.miss(job)
-    handed = _handed_over(offer, conversation, job.setting, is_briefed=bool(briefing_bytes))
+    handed = _handed_over(offer, conversation, job.asker, is_briefed=bool(briefing_bytes))
     conversation.prompts += 1
     return handed._replace(fit=round(fit, 3))
 
@@ -269,12 +271,12 @@ def _for_prompt(
 def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> Composed:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
     at_calls = Conversation(given=conversation.given_at_calls, compacted_ns=conversation.compacted_ns)
-    offer = _offer(call, job.setting, at_calls, worktree)
+    offer = _offer(call, job.asker, at_calls, worktree)
     _correct(offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(offer, trigger, conversation.given)
-    _brief_on_entering(offer, conversation, job.setting)
-    handed = _handed_over(offer, conversation, job.setting, is_briefed=False)
+    _brief_on_entering(offer, conversation, job.asker)
+    handed = _handed_over(offer, conversation, job.asker, is_briefed=False)
     conversation.given.update(corrected)
     return handed
 
@@ -293,10 +295,10 @@ def _add_for_action(offer: Offer, trigger: Trigger, had: set[str]) -> dict[str, 
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
 
 
-def _conversation(call: Call, setting: Any) -> Conversation:
+def _conversation(call: Call, asker: Asker) -> Conversation:
     """Return what a session was given. A subagent counts as a session of its own."""
-    name = setting.get("session")
-    if name and (agent := setting.get("agent")):
+    name = asker.session
+    if name and (agent := asker.agent):
         call.recorded["session"] = name = f"{name}/{agent}"  # a later holder looks it up by this name
     call.session = name
     return call.conversation(name)
@@ -323,35 +325,31 @@ def _correct(offer: Offer, conversation: Conversation, budget_bytes: int = CORRE
         conversation.compared_at, conversation.claims_compared = call.context.position, stamp
 
 
-def _brief(offer: Offer, budget_bytes: int, setting: Any) -> None:
+def _brief(offer: Offer, budget_bytes: int, asker: Asker) -> None:
     from ..recipes.briefing import brief
     from ..reminding.asking import AT_START  # these load NumPy
 
-    brief(offer, budget_bytes, is_for_task=bool(setting.get("agent")))
+    brief(offer, budget_bytes, is_for_task=bool(asker.agent))
     if offer.workspace.asks:
         offer.add_line(AT_START)
 
 
-def _brief_on_entering(offer: Offer, conversation: Conversation, setting: Any) -> None:
+def _brief_on_entering(offer: Offer, conversation: Conversation, asker: Asker) -> None:
     """Add the rules of a repository in which a session works, although it began elsewhere."""
     from ..recipes.briefing import brief  # loads NumPy
 
-    if (
-        conversation.is_briefed
-        and offer.workspace.is_repository
-        and _project_of(setting) not in conversation.briefed_in
-    ):
+    if conversation.is_briefed and offer.workspace.is_repository and _project_of(asker) not in conversation.briefed_in:
         offer.turn_to(conversation)
         brief(offer, BRIEFING_BYTES, is_for_task=True)
 
 
-def _project_of(setting: Any) -> str:
-    return next(iter(setting["current_project"] or ()), "")
+def _project_of(asker: Asker) -> str:
+    return next(iter(asker.current_project or ()), "")
 
 
 def _offer(
     call: Call,
-    setting: Any,
+    asker: Asker,
     conversation: Conversation,
     worktree: str | None = None,
     prompt: str | None = None,
@@ -364,17 +362,17 @@ def _offer(
     from ..selecting.workspace import Workspace
     from ..transfer.instruction_files import not_to_offer
 
-    spaces, is_subagent = spaces_of(call, setting), bool(setting.get("agent"))
-    projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    stale, loaded = not_to_offer(call, setting["current_project"], is_subagent, assistant)
+    spaces, is_subagent = searched(call, asker.space, asker.spaces), bool(asker.agent)
+    projects, session = present_names(call, asker.current_project, spaces), asker.session
+    stale, loaded = not_to_offer(call, asker.current_project, is_subagent, assistant)
     asks = not is_subagent if assistant else bool(session) and may_ask(call, is_subagent)
     workspace = Workspace(
-        spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale, worktree
+        spaces, projects, asker.branch, session, stale + loaded, conversation.compacted_ns, asks, stale, worktree
     )
     return Offer(call, Corpus(call, spaces, CURRENT), workspace, conversation, prompt)
 
 
-def _handed_over(offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool) -> Composed:
+def _handed_over(offer: Offer, conversation: Conversation, asker: Asker, is_briefed: bool) -> Composed:
     from ..reminding.changes import states_of  # loads NumPy
 
     if (call := offer.call).session:
@@ -382,5 +380,5 @@ def _handed_over(offer: Offer, conversation: Conversation, setting: Any, is_brie
     handed = offer.hand_over()
     conversation.is_briefed |= is_briefed
     if conversation.is_briefed:
-        conversation.briefed_in.add(_project_of(setting))
+        conversation.briefed_in.add(_project_of(asker))
     return handed

@@ -10,6 +10,7 @@ from memoradb.core.values import Element
 
 from ..call import Call
 from ..editing.changes import forget_one
+from ..graph.names import named_nodes
 from ..graph.spaces import written
 from ..inputs import Item
 from ..local_time import local
@@ -18,7 +19,6 @@ from ..model.status import has_status, status_then
 from ..model.visibility import IS_ADMITTED
 from ..operation import Range, Written, operation
 from ..schema import CURRENT, IS_MEMORY, level_of
-from ..search.traversal import named_nodes
 from ..storing.items import store_items
 from ..text.normalising import fold
 from .curate import Reason

@@ -9,10 +9,10 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..graph.names import named_nodes
 from ..model.status import has_status
 from ..operation import Limit, Skip, operation
 from ..operation_result import OperationResult
-from ..search.traversal import named_nodes
 from .listing import LISTED, Listed, listed, with_values
 
 _ALL: Final = "MATCH (m:Memory)-[:ABOUT]->(t)"

@@ -6,7 +6,7 @@ text gets that item's list if it is short, and otherwise its neighbours. What do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cache, partial
 from itertools import accumulate, chain, groupby
 from typing import Any, Final, NamedTuple
@@ -25,10 +25,11 @@ from ..ranking.hits import shown
 from ..ranking.question import QUESTION_MAX, written
 from ..ranking.top import Hit
 from ..schema import CURRENT
+from ..selecting.conditions import InProject
 from ..selecting.corpus import Corpus, Passage
-from ..selecting.filters import Filter, filters_of
 from ..selecting.gate import Gate
 from ..selecting.outline import Entry, outline
+from ..selecting.request import Criteria
 from ..text.everyday import without_filler
 from ..writing.lines import Excerpt
 from .lists import Lists
@@ -81,10 +82,12 @@ class _Part(Struct):
     cost: int = 0
 
 
-def with_sections(call: Call, found: list[Found], question: str | None, selection: Mapping[str, Any]) -> list[Found]:
+def with_sections(call: Call, found: list[Found], question: str | None, criteria: Criteria | None) -> list[Found]:
     """Set ``section`` in the best result of each. Return the memories in them. No question asks for the whole note."""
     given: list[Found] = []
-    for excerpt in Sections(call, question, selection).of(found, Budget(RECALL_BYTES)):
+    if not any(memory.heading for memory in found):
+        return given
+    for excerpt in Sections(call, question, criteria).of(found, Budget(RECALL_BYTES)):
         best, items, above = excerpt.matches[0], list[SectionItem](), None
         for number, memory in excerpt.items.items():
             below = excerpt.below(memory)
@@ -143,9 +146,12 @@ class Sections:
     """The sections for one question. With ``is_discreet``, personal items are given only if they match."""
 
     def __init__(
-        self, call: Call, question: str | None, selection: Mapping[str, Any], *, is_discreet: bool = False
+        self, call: Call, question: str | None, criteria: Criteria | None = None, *, is_discreet: bool = False
     ) -> None:
-        self._call, self._question, self._selection, self._is_discreet = call, question, selection, is_discreet
+        self._call = call
+        self._question = question
+        self._criteria = criteria and criteria.without(InProject)  # the project of the matching item decides
+        self._is_discreet = is_discreet
         self._outlines: dict[tuple[object, ...], tuple[list[Entry], dict[str, int]]] = {}
         self._corpus_of = cache(lambda name: Corpus(call, name, CURRENT))
         self._asked = cache(self._asked_in)
@@ -213,7 +219,7 @@ class Sections:
         key = (session, memory.space, memory.project, source)
         if key not in self._outlines:
             corpus = self._corpus_of(memory.space)
-            filters: list[Filter] = [*filters_of(corpus, self._selection)]
+            filters = self._criteria.masks(corpus) if self._criteria else []
             if corpus.has_projects:
                 filters.append(partial(corpus.in_projects, projects=[memory.project, None]))
             entries = outline(self._call, corpus, filters, corpus.view.slot_of_id(Element.NODE, session), source)

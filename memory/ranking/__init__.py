@@ -1,9 +1,10 @@
-"""The second stage of a read: rank what was selected. Start with ``searching`` and ``ranking``.
+"""The second stage of a read: rank what was selected. Start with ``searching``, which runs a search.
 
+- ``ranking`` computes the scores. ``search.pipelines`` declares the stages that follow it.
 - ``question`` analyses the question, and ``cues`` adds the further words of memories to its postings.
 - ``preselection`` chooses what to rank in a large corpus, and ``top`` the best of them. ``hits`` reads the results.
 - Score components: ``sessions``, ``times``, ``meaning``, ``identifiers`` and ``citations``.
-  ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
+  ``fading`` lowers old memories. ``why`` explains the scores, and ``profiling`` describes the steps for EXPLAIN.
 - ``fit`` tells how much the store knows about a question, against what ``baseline`` measures in it.
 - ``turns`` gives each result its turn.
 - ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.

@@ -20,7 +20,7 @@ from ..selecting.corpus import Corpus, among, sessions_of
 from ..selecting.filters import Filter, passing
 from ..selecting.turns import days_said
 from ..text.dates import date_of
-from .ranking import Ranking, Recalled
+from .ranking import Ranked, Ranking
 from .small_talk import content_terms
 from .top import Hit
 
@@ -43,7 +43,7 @@ class EqualTexts:
         self._left_out = np.zeros(0, np.int64)
 
     def distinct_hits(
-        self, hits: list[Hit], search: Callable[[list[Filter]], Recalled], ranked: int, needed: int
+        self, hits: list[Hit], search: Callable[[list[Filter]], Ranked], ranked: int, needed: int
     ) -> list[Hit]:
         """Join the copies among the hits of a search for ``ranked``. Search again if fewer than ``needed`` remain."""
         joined = self._joined(hits)

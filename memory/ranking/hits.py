@@ -1,17 +1,19 @@
-"""Rank memories and read the properties of the hits, all within the calling statement."""
+"""Read the properties of hits and of whole memories, and return them as results."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Element
 
+from ..cache import Arrays, Cache
 from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
@@ -21,17 +23,13 @@ from ..model.deleted import LATER_DELETED
 from ..model.fields import Use, named
 from ..model.headings import heading_of, is_note
 from ..model.reach import REACH, applies, name_under_this_home, reach_at
+from ..model.statements import last_statements, repetitions_stamp
 from ..model.status import has_status
 from ..outputs import Found, Quote
-from ..response import Response
-
-if TYPE_CHECKING:
-    from ..selecting.corpus import Passage
-    from .top import Hit
-
-
-STANDARD_HITS: Final = 10
-"""The best results, which tell on every page of a recall how good a missing match must be."""
+from ..provenance.derivation import known_slots, read
+from ..selecting.corpus import Passage
+from ..selecting.gate import Gate
+from .top import Hit
 
 _COLUMNS_MIN: Final = 12
 """The hits from which their properties are read faster as columns than one by one."""
@@ -42,40 +40,8 @@ _PINNED: Final = f"""\
 MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES} RETURN {HIT}"""
 
 
-def find(
-    call: Call,
-    question: str | None,
-    count: int,
-    selection: Mapping[str, Any],
-    *,
-    fit_min: float = 0.0,
-    skip: int = 0,
-    as_turns: bool = False,
-    extend: Callable[..., list[Hit]] | None = None,
-) -> Response[list[Found]]:
-    """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
-    # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
-    from .searching import recall
-
-    lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns, extend=extend)
-    found = shown(call, recalled.fit, recalled.explained(recalled.hits[skip:])) if recalled.fit >= fit_min else []
-    missing = 0
-    if as_turns and recalled.missing and len(found) == count:
-        missing = recalled.missing.count(_quoted_ids(recalled.hits), STANDARD_HITS)
-    if lap:
-        lap("ReadMemories", len(found))
-    return Response(found, missing=missing)
-
-
-def _quoted_ids(hits: list[Hit]) -> set[str]:
-    return {quote.id for hit in hits for quote in (hit.passage, hit.in_reply_to, hit.reply, hit.follow_up) if quote}
-
-
 def pinned(call: Call, spaces: list[str], names: set[Hashable] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those that apply in a place with these names."""
-    from ..selecting.gate import Gate  # loads NumPy
-
     gate = Gate(call, Audience.LOOKUP)
     rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces)
     places = places_of(call, rows)
@@ -92,8 +58,6 @@ def places_of(call: Call, rows: Iterable[Sequence[Any]]) -> Iterator[tuple[int, 
 
 def whole(call: Call, places: Iterable[tuple[int, int]], fit: float = 1.0, why: str = "") -> list[Found]:
     """Read whole memories, given the slots of each and of its session."""
-    from ..selecting.corpus import Passage  # these load NumPy
-    from .top import Hit
 
     def passage(slot: int) -> Passage:
         id, content = (str(call.context.view.item(Element.NODE, slot, key)) for key in ("id", "content"))
@@ -106,10 +70,6 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     """Read the properties of the hits."""
     if not hits:
         return []
-    from ..cache import Arrays, Cache  # these load NumPy
-    from ..model.statements import repetitions_stamp
-    from ..provenance.derivation import known_slots
-
     view, found, fit = call.context.view, list[Found](), round(fit * 1_000) / 1_000
     cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
     known = cache.table(view, call.zone, repetitions_stamp(view))
@@ -155,11 +115,6 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
 
 def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
     """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
-    import numpy as np
-
-    from ..model.statements import last_statements
-    from ..provenance.derivation import read
-
     view = call.context.view
     last_stated = last_statements(view)
     keys = list(filter(view.property_keys().__contains__, _SHOWN))

@@ -51,7 +51,7 @@ from .turns import CodingTurns
 from .why import NEAR_IN_MEANING, why
 
 Lap: TypeAlias = Callable[[str, int], None]
-"""Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
+"""Under PROFILE, adds rows and the time since its last call to one of the stages in ``profiling``."""
 
 _CONSTANT: Final = np.dtype([("session", np.int64), ("faded", np.float64)])
 _FADING: Final = ("at", "checked_at", "pinned", "held", "importance")
@@ -89,16 +89,12 @@ COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
 
 
-class Recalled(Struct, frozen=True):
-    """The result of a search."""
+class Ranked(Struct, frozen=True):
+    """The best hits of a ranking, best first."""
 
     fit: float
     """How much the store knows about the question, 0 to 1; see ``fit``."""
     hits: list[Hit]
-    missing: Missing | None = None
-    """For a model, counts what its results lack."""
-    explained: Callable[[list[Hit]], list[Hit]] = list
-    """Completes the ``why`` of some of the hits."""
 
 
 class _Search(Struct):
@@ -186,7 +182,7 @@ class Ranking:
 
     def best(
         self, k: int, filters: list[Filter], narrowing: Sequence[Filter] = (), *, with_lapsed: bool = False
-    ) -> Recalled:
+    ) -> Ranked:
         """Return the best ``k`` memories that pass all filters. Links may lead through what fails only ``narrowing``.
 
         Lapsed memories are rare, and so are nodes that are no memories. They cost a second search.
@@ -205,7 +201,7 @@ class Ranking:
         for number, hit in enumerate(hits):
             if hit.match < CLEAR_FIT and "\n" in hit.passage.text and self._is_named_by_title(hit):
                 hits[number], search.fit = replace(hit, match=CLEAR_FIT), max(search.fit, CLEAR_FIT)
-        return Recalled(search.fit, hits)
+        return Ranked(search.fit, hits)
 
     def of_date(self, hits: list[Hit]) -> list[Hit]:
         """Return those hits of the latest search that were said on a date of the question, or refer to one."""

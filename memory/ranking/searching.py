@@ -1,214 +1,251 @@
-"""The steps of a recall: choose what the caller may get, rank it, and add turns and later statements."""
+"""Run one search: rank or list the memories, and pass the hits through the stages of a pipeline.
+
+``search.pipelines`` declares the stages. ``run_search`` applies admission after each of them, so a stage may add any
+memory without checking whether the caller may get it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from math import ceil
-from typing import Any
+from typing import NamedTuple
 
-from msgspec.structs import replace
+import numpy as np
+from msgspec import Struct
 
-from memoradb.core.columns import IntArray
+from memoradb.core.attributes import cached_property
 from memoradb.core.pieces import checked
-from memoradb.storage.text.corpus import Postings
 
 from ..call import Call
 from ..correcting.corrector import Corrector
 from ..graph.projects import present_names
 from ..model.access import Audience
-from ..model.visibility import are_admitted
-from ..schema import CURRENT, KNOWN_FIT
+from ..selecting.admission import audience_of_caller, build_admission, open_corpus
 from ..selecting.corpus import Corpus, sessions_of
-from ..selecting.filters import Filter, filters_of, have_lapsed
-from ..selecting.gate import Gate
-from ..selecting.own_session import outside_own_session
-from ..selection import check_period, selected_project, spaces_of
-from .changed import changed_hits
-from .days import DATE_ONLY_FIT, only_date, with_dated
-from .equal_texts import EqualTexts
-from .later import BEYOND, corrected_first, later_first
-from .listing import are_messages, in_listed_order
+from ..selecting.filters import Filter, have_lapsed, passing
+from ..selecting.request import SearchRequest
+from .later import BEYOND
+from .listing import in_listed_order
 from .meaning import say_only_words
 from .missing import Missing
-from .question import Question
-from .ranking import Lap, Ranking, Recalled
-from .small_talk import BLOCK, facts_first
+from .ranking import Lap, Ranked, Ranking
+from .small_talk import BLOCK
 from .top import Hit
-from .turns import coding_turns, with_quotes
+from .turns import CodingTurns
 from .why import LISTED
 
 
-def recall(
-    call: Call,
-    question: str | None,
-    k: int,
-    selection: Mapping[str, Any],
-    lap: Lap | None = None,
-    *,
-    as_turns: bool = False,
-    only_current: bool = False,
-    extend: Callable[..., list[Hit]] | None = None,
-) -> Recalled:
-    """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
+class Matches(Struct, frozen=True, kw_only=True):
+    """What one stage hands to the next."""
 
-    Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
-    link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's,
-    and that a date and meaning are weighted by how much of the question the selected passages cover.
-    Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
-    Only a person's list has excluded messages. ``only_current`` leaves out those that only state what was replaced.
-    ``extend`` adds to the ranked turns, as ``threads.later_words.with_later_words`` does.
+    fit: float
+    """How much the store knows about the question, from 0 to 1; see ``fit``."""
+    hits: list[Hit]
+    """The results so far, best first."""
+    pool: list[Hit]
+    """All that matched, also beyond the limit. What is missing from the results is counted among these."""
+
+
+class Stage(NamedTuple):
+    """One step after the ranking. It runs if it has no ``when``, or if that holds for the search."""
+
+    name: str
+    apply: Callable[[Search, Matches], Matches]
+    when: Callable[[Search], bool] | None = None
+
+
+class Pipeline(Struct, frozen=True, kw_only=True):
+    """One kind of search: for whom it is, what it starts from, and its stages."""
+
+    after_ranking: Sequence[Stage]
+    after_listing: Sequence[Stage]
+    """The stages of a request without a question."""
+    choose_audience: Callable[[Call, SearchRequest], Audience] = audience_of_caller
+    find_turns: Callable[[Corpus], CodingTurns | None] | None = None
+    """With it, the messages of coding sessions are ranked as turns, and the asking session is left out."""
+    listing_filters: Callable[[Search], list[Filter]] | None = None
+    """What a listed memory must pass beside admission."""
+    gives_history: bool = True
+    """Whether a message is given that only states what has been replaced since."""
+
+
+class Recalled(Struct, frozen=True):
+    """All that a search has to tell."""
+
+    fit: float
+    """How much the store knows about the question, from 0 to 1; see ``fit``."""
+    hits: list[Hit]
+    """The best ``skip + limit`` results, best first."""
+    missing: Missing | None = None
+    """Counts the good matches that a reader of some of the hits lacks. Only a search for a model has it."""
+    add_reasons: Callable[[list[Hit]], list[Hit]] = list
+    """Completes the ``why`` of some of the hits. That takes time, so it waits until the caller has chosen them."""
+
+
+def run_search(call: Call, request: SearchRequest, pipeline: Pipeline, lap: Lap | None = None) -> Recalled:
+    """Return the selected memories that are most relevant to a question. Ties go to the newer memory.
+
+    Conditions do not affect scores, with two exceptions: no link leads through a memory that fails a boundary such as
+    ``project``, and a date and meaning are weighted by how much of the question the selected passages cover.
     """
-    check_period(selection)
-    search = _Search(call, question, selection, as_turns, only_current)
+    search = Search(call, request, pipeline, lap)
     if lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
-    if k < 1:
+    if search.count < 1:
         return Recalled(0.0, [])
-    return search.listed(k) if question is None else search.ranked(question, k, lap, extend)
+
+    if request.question is None:
+        matches, unread = search.list_memories()
+        matches = _run_stages(search, pipeline.after_listing, matches)
+        if not search.is_for_model:
+            return Recalled(matches.fit, matches.hits)
+        return Recalled(matches.fit, matches.hits, Missing(search.corpus, matches.pool, unread=unread))
+
+    if not (search.corpus.index.size or search.corrector.has_changes):
+        return Recalled(0.0, [])
+    matches = _run_stages(search, pipeline.after_ranking, search.rank_memories())
+    missing = None
+    if search.is_for_model:
+        missing = search.ranking.missing(matches.pool, search.admission.wanted, search.ranked_count)
+    return Recalled(matches.fit, matches.hits, missing, search.ranking.explained)
 
 
-class _Search:
-    """What one caller may get of a selection, and the two ways to order it."""
+def _run_stages(search: Search, stages: Sequence[Stage], matches: Matches) -> Matches:
+    """Apply the stages in order. Each gets only hits that the caller may get, and so does the caller."""
+    matches = _admit_changed(search, matches, before=None)
+    for stage in stages:
+        if stage.when is None or stage.when(search):
+            matches = _admit_changed(search, stage.apply(search, matches), before=matches)
+    return matches
 
-    def __init__(
-        self, call: Call, question: str | None, selection: Mapping[str, Any], as_turns: bool, only_current: bool
-    ) -> None:
-        self._call, self._selection, self._as_turns, self._only_current = call, selection, as_turns, only_current
-        statuses = {*(selection.get("statuses") or CURRENT)}
-        self._with_lapsed = "ended" in statuses
-        searched = {*statuses, *CURRENT} if self._with_lapsed else statuses
-        corpus = self._corpus = Corpus(call, spaces_of(call, selection), searched)
-        filters = self._filters = list(filters_of(corpus, {"metadata": selection.get("metadata")}))
-        self._narrowing = list(filters_of(corpus, {**selection, "metadata": None}))
-        if (project := selection.get("project")) is not None:
-            filters.append(partial(corpus.in_projects, projects=[selected_project(call, project, corpus.names)]))
-        if not statuses.issubset(CURRENT):
-            filters.append(lambda rows: are_admitted(corpus.view, corpus.version.slots.take(rows)))
-        if searched != statuses:
-            filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
-        self._is_lookup = question is None or bool(selection.get("statuses"))
-        audience = _audience(call, question, only_current=only_current, is_lookup=self._is_lookup)
-        self._is_for_model = audience is Audience.SEARCH
-        filters += Gate(call, audience).filters(corpus.version.slots)
-        corrector = self._corrector = Corrector(call, question, metadata=selection.get("metadata"))
-        if audience is Audience.PROGRAM and corrector.has_marks:
-            filters.append(partial(corrector.are_unmarked, corpus))
-        self._leaves_out = corrector.has_changes and audience in (Audience.PROGRAM, Audience.SEARCH)
-        self._turns = coding_turns(corpus) if as_turns else None
-        if self._turns and selection.get("session") is None:
-            here = selection.get("current_project") or ()
-            filters += outside_own_session(call, corpus, selection.get("current_session"), here)
-        self._projects = present_names(call, selection.get("current_project"), corpus.names)
-        self._quotable = filters.copy()
-        if corpus.may_lapse and not self._with_lapsed:
-            self._quotable.append(lambda rows: ~have_lapsed(corpus, call, rows))
-        self._wanted = [*self._narrowing, *self._quotable]
-        """What a result must pass. A message that is quoted beside one must only be ``_quotable``."""
 
-    def listed(self, k: int) -> Recalled:
-        """Return the first memories in the order of ``listing``, after those that changed in the selected period."""
-        call, corpus, turns = self._call, self._corpus, self._turns
-        is_told: list[Filter] = [lambda rows: ~turns.are_narration(rows)] if turns else []
-        if self._only_current:  # the newest messages are no answer to what is known
-            is_told.append(lambda rows: ~are_messages(corpus, rows))
-        rows = in_listed_order(corpus, [*is_told, *self._wanted], self._projects, self._is_for_model)
-        read = rows[: 2 * k + BEYOND]  # a turn has two messages
-        listed = self._with_changed(self._admitted(_listed(call, corpus, read)), None)
-        hits = self._gathered(listed[: 2 * k], k, ())[:k]
-        missing = Missing(corpus, listed, unread=len(rows) - len(read)) if self._is_for_model else None
-        return Recalled(1.0, with_quotes(corpus, hits, (), self._quotable) if self._as_turns else hits, missing)
+def _admit_changed(search: Search, matches: Matches, before: Matches | None) -> Matches:
+    """Apply admission to those lists of hits that are not the admitted ones from ``before``."""
+    hits = matches.hits
+    if before is None or hits is not before.hits:
+        hits = search.admit(hits)
+    pool = matches.pool
+    if pool is matches.hits:
+        pool = hits
+    elif before is None or pool is not before.pool:
+        pool = search.admit(pool)
+    return Matches(fit=matches.fit, hits=hits, pool=pool)
 
-    def ranked(self, question: str, k: int, lap: Lap | None, extend: Callable[..., list[Hit]] | None) -> Recalled:
-        """Return the best memories for a question."""
-        call, corpus = self._call, self._corpus
-        if not (corpus.index.size or self._corrector.has_changes):
-            return Recalled(0.0, [])
-        ranking = Ranking(call, corpus, question, lap, projects=self._projects, turns=self._turns)
-        ranking.cites, asked = "distilled" in corpus.view.property_keys(), ranking.asked
-        if ranking.meaning is None and not asked.is_about_date and question.strip():
-            say_only_words(call, question)
-        # A model is told what it lacks, and its hits change places, so more of them are ranked.
-        count = BEYOND + (BLOCK * ceil(k / BLOCK) if self._is_for_model else k)
-        found = self._best(ranking, count)
-        fit, hits, counted = found.fit, self._gathered(found.hits, k + BEYOND, ranking.terms), found.hits
-        if dated := self._by_date_alone(ranking, found.hits, count):
-            fit = max(fit, DATE_ONLY_FIT)
-            hits, counted = with_dated(asked, hits, dated), with_dated(asked, counted, dated)
-        hits = later_first(call, corpus, self._admitted(hits), k, question, self._wanted)
-        if self._as_turns:
-            hits = corrected_first(self._corrector, corpus, hits, self._wanted)[:k]
-            if extend and not self._is_lookup:
-                repeated = {hit.passage.text for hit in counted if hit.times > 1}
-                hits = self._admitted(extend(call, corpus, self._wanted, self._projects, question, hits, repeated))
-        if asked.changed_topic is not None and (changed := self._with_changed([], asked)):
-            fit, hits, counted = 1.0, _joined(changed, hits), _joined(changed, counted)
-        hits = with_quotes(corpus, hits[:k], ranking.terms, self._quotable) if self._as_turns else hits[:k]
-        missing = ranking.missing(self._admitted(counted), self._wanted, count) if self._is_for_model else None
-        return Recalled(fit, hits, missing, ranking.explained)
 
-    def _best(self, ranking: Ranking, count: int) -> Recalled:
-        """Rank the memories. A model gets equal texts once, and small talk last."""
+class Search:
+    """The sources that the stages of one search share."""
 
-        def search(further: Sequence[Filter] = ()) -> Recalled:
-            return ranking.best(count, self._filters, [*self._narrowing, *further], with_lapsed=self._with_lapsed)
+    def __init__(self, call: Call, request: SearchRequest, pipeline: Pipeline, lap: Lap | None) -> None:
+        self.call = call
+        self.request = request
+        self.count = request.skip + request.limit
+        """The number of results that are needed."""
+        self.corpus = open_corpus(call, request.criteria)
+        self.corrector = Corrector(call, request.question, metadata=request.criteria.metadata)
+        self.turns = pipeline.find_turns(self.corpus) if pipeline.find_turns else None
+        self.projects = present_names(call, request.current_project, self.corpus.names)
 
-        found = search()
-        if len(self._admitted(found.hits)) < len(found.hits):  # rare, and the filter reads every candidate
-            self._filters.append(partial(self._corrector.admits, self._corpus, only_current=self._only_current))
-            found = search()
-        if ranking.add_words(self._selection.get("other_words") or ""):
-            wider = search()  # it may lack the passage that fits the question itself best
-            found = replace(wider, fit=max(found.fit, wider.fit))
-        if not self._is_for_model:
-            return found
-        needed = count if self._as_turns else count // 2  # pages must agree, but a text seldom has room for half
-        hits = EqualTexts(self._corpus, ranking, self._wanted).distinct_hits(found.hits, search, count, needed)
-        return replace(found, hits=facts_first(self._corpus, hits, ranking.asked.wants_replies))
+        audience = pipeline.choose_audience(call, request)
+        self.admission = build_admission(
+            self.corpus, request, audience, self.corrector, has_coding_turns=self.turns is not None
+        )
+        self.is_for_model = audience is Audience.SEARCH
+        self.ranked_count = BEYOND + self.count
+        """The number of hits that are ranked."""
+        if self.is_for_model:  # it is told what it lacks, and its hits change places
+            self.ranked_count = BEYOND + BLOCK * ceil(self.count / BLOCK)
 
-    def _by_date_alone(self, ranking: Ranking, hits: list[Hit], count: int) -> list[Hit]:
-        """Return the memories of a question's date, if none of them has its topic; see ``days``."""
-        asked = ranking.asked
-        if not (self._as_turns or self._only_current) or not asked.dates or asked.is_about_date:
-            return []
-        if any("text" in hit.parts or hit.match >= KNOWN_FIT for hit in ranking.of_date(hits)):
-            return []
-        call, corpus = self._call, self._corpus
-        by_date = Ranking(call, corpus, asked.text, narrow=only_date, projects=self._projects, turns=self._turns)
-        found = by_date.best(count, self._filters, self._narrowing, with_lapsed=self._with_lapsed)
-        return by_date.explained(self._admitted(self._gathered(by_date.of_date(found.hits), count, ())))
+        self._pipeline = pipeline
+        self._lap = lap
+        self._linkable = self.admission.linkable
+        self._checks_texts = self.corrector.has_changes and audience in (Audience.PROGRAM, Audience.SEARCH)
+        self._wanted_slots: set[int] = set()
+        """The memories that are known to pass ``admission.wanted``."""
+        self._admitted_texts: set[tuple[int, str]] = set()
+        """The slot and text of each passage that the corrector has let in."""
 
-    def _with_changed(self, hits: list[Hit], asked: Question | None) -> list[Hit]:
-        return _joined(changed_hits(self._call, self._corpus.names, self._selection, self._corrector, asked), hits)
+    # --- the first hits
 
-    def _gathered(self, hits: list[Hit], count: int, terms: Sequence[Postings]) -> list[Hit]:
-        return self._turns.gathered(hits, count, terms, self._quotable, self._narrowing) if self._turns else hits
+    @property
+    def question(self) -> str:
+        """The request's question. A stage that follows a listing has none, and no ``ranking`` either."""
+        assert self.request.question is not None
+        return self.request.question
 
-    def _admitted(self, hits: list[Hit]) -> list[Hit]:
-        if not self._leaves_out:
+    @cached_property
+    def ranking(self) -> Ranking:
+        """The ranking for the request's question."""
+        question = self.question
+        ranking = Ranking(self.call, self.corpus, question, lap=self._lap, projects=self.projects, turns=self.turns)
+        ranking.cites = "distilled" in self.corpus.view.property_keys()
+        if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
+            say_only_words(self.call, question)
+        return ranking
+
+    def find_best(self, ranking: Ranking, further: Sequence[Filter] = ()) -> Ranked:
+        """Return the best ``ranked_count`` hits of a ranking that pass the admission's filters and ``further`` ones."""
+        narrowing = [*self.admission.narrowing, *further]
+        best = ranking.best(self.ranked_count, self._linkable, narrowing, with_lapsed=self.admission.with_lapsed)
+        self._wanted_slots.update([hit.slot for hit in best.hits])
+        return best
+
+    def rank_memories(self) -> Matches:
+        """Return the best hits for the request's question and its other words."""
+        best = self.find_best(self.ranking)
+        if len(self.admit(best.hits)) < len(best.hits):
+            # Other hits must take their places. This filter reads every candidate, so it is added only in this case.
+            only_current = not self._pipeline.gives_history
+            self._linkable = [*self._linkable, partial(self.corrector.admits, self.corpus, only_current=only_current)]
+            best = self.find_best(self.ranking)
+        fit = best.fit
+        if self.ranking.add_words(self.request.other_words):
+            best = self.find_best(self.ranking)
+            fit = max(fit, best.fit)  # the wider search may lack the passage that fits the question itself best
+        return Matches(fit=fit, hits=best.hits, pool=best.hits)
+
+    def list_memories(self) -> tuple[Matches, int]:
+        """Return the first memories in the order of ``listing``, without scores, and the number of the others."""
+        corpus = self.corpus
+        filters = self.admission.wanted
+        if self._pipeline.listing_filters:
+            filters = [*self._pipeline.listing_filters(self), *filters]
+        all_rows = in_listed_order(corpus, filters, self.projects, self.is_for_model)
+        rows = all_rows[: 2 * self.count + BEYOND]  # a turn has two messages
+
+        hits: list[Hit] = []
+        sessions = sessions_of(corpus, rows).tolist()
+        lapsed = have_lapsed(corpus, self.call, rows).tolist()
+        for row, session, has_lapsed in checked(list(zip(rows.tolist(), sessions, lapsed, strict=True))):
+            if passage := corpus.passage(row):
+                hits.append(Hit(corpus.version.slots.item(row), session, passage, why=LISTED, has_lapsed=has_lapsed))
+        self._wanted_slots.update([hit.slot for hit in hits])
+        return Matches(fit=1.0, hits=hits, pool=hits), len(all_rows) - len(rows)
+
+    # --- admission
+
+    def admit(self, hits: list[Hit]) -> list[Hit]:
+        """Return the hits that the caller may get. What has been admitted before is not tested again."""
+        hits = self._drop_unwanted(hits)
+        return self._drop_corrected(hits) if self._checks_texts else hits
+
+    def _drop_unwanted(self, hits: list[Hit]) -> list[Hit]:
+        """Leave out the memories that fail the criteria, or that the audience may not read."""
+        known = self._wanted_slots
+        added = [hit.slot for hit in hits if hit.slot not in known and not hit.is_change]
+        if not added:
             return hits
-        stays_out = partial(self._corrector.stays_out, only_current=self._only_current)
-        return [hit for hit in hits if not stays_out(hit.passage.id, hit.passage.text)]
+        _, rows = self.corpus.rows_of(np.array(added, np.int64))
+        known.update(self.corpus.version.slots.take(passing(rows, self.admission.wanted)).tolist())
+        return [hit for hit in hits if hit.slot in known or hit.is_change]
 
-
-def _joined(first: list[Hit], further: list[Hit]) -> list[Hit]:
-    slots = {hit.slot for hit in first}
-    return [*first, *(hit for hit in further if hit.slot not in slots)]
-
-
-def _audience(call: Call, question: str | None, *, only_current: bool, is_lookup: bool) -> Audience:
-    if call.is_by_model or only_current:
-        return Audience.SEARCH
-    if question is None:
-        return Audience.PERSON
-    return Audience.PERSON_SEARCH if is_lookup or call.is_by_window else Audience.PROGRAM
-
-
-def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:
-    """Read passages as hits without a score."""
-    hits: list[Hit] = []
-    sessions, lapsed = sessions_of(corpus, rows).tolist(), have_lapsed(corpus, call, rows).tolist()
-    for row, session, has_lapsed in checked(list(zip(rows.tolist(), sessions, lapsed, strict=True))):
-        if passage := corpus.passage(row):
-            hits.append(Hit(corpus.version.slots.item(row), session, passage, why=LISTED, has_lapsed=has_lapsed))
-    return hits
+    def _drop_corrected(self, hits: list[Hit]) -> list[Hit]:
+        """Leave out the passages that say nothing but a withdrawn claim, or whose correction cannot be shown."""
+        only_current = not self._pipeline.gives_history
+        known = self._admitted_texts
+        for hit in hits:
+            key = (hit.slot, hit.passage.text)
+            if key in known or self.corrector.stays_out(hit.passage.id, hit.passage.text, only_current=only_current):
+                continue
+            known.add(key)
+        return [hit for hit in hits if (hit.slot, hit.passage.text) in known]

@@ -78,6 +78,8 @@ class Hit(Struct, frozen=True):
     """How often its text was said, and on which days if that was more than once; see ``equal_texts``."""
     ended_on: str | None = None
     """The day on which it was replaced or removed; see ``changed``."""
+    is_change: bool = False
+    """Whether it is given because it changed in a period. Its own time and status then need not fit the criteria."""
     is_own_match: bool = True
     """False if only its neighbours match the question. It is known only in the hits for a model."""
     notes: tuple[str, ...] = ()

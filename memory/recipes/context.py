@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Iterable, Sequence
 from itertools import accumulate
 from math import ceil
 from operator import attrgetter
 from statistics import fmean
-from typing import Any, Final
+from typing import Final
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -18,7 +17,7 @@ from memoradb.core.attributes import cached_property
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..correcting.corrector import Corrector
-from ..graph.projects import names_at, present_name, present_names
+from ..graph.projects import names_at, present_names
 from ..model.typed import QUESTION_MARKS
 from ..outputs import Context, Found
 from ..packing.footer import Footer
@@ -30,16 +29,16 @@ from ..packing.sections import Budget, Sections
 from ..ranking.hits import pinned, shown
 from ..ranking.listing import listed_types
 from ..ranking.missing import Missing
-from ..ranking.ranking import Recalled
-from ..ranking.searching import recall
+from ..ranking.searching import Recalled, run_search
 from ..ranking.small_talk import SHORT_MAX
 from ..response import Given, Response
 from ..schema import CLEAR_FIT, CURRENT
 from ..search.branches import Branch
+from ..search.pipelines import FOR_CONTEXT
+from ..selecting.conditions import InProject
 from ..selecting.corpus import Corpus
-from ..selecting.filters import filters_of
+from ..selecting.request import ContextRequest, Criteria, SearchRequest
 from ..selecting.turns import Turns
-from ..selection import spaces_of
 from ..threads.finding import UNPREPARED, Finder
 from ..threads.later_words import LaterWords
 from ..threads.newest import newest_turns
@@ -83,70 +82,112 @@ _SECTION_WORDS: Final = 12
 """Words that a section's first line has beyond those of a line with its path."""
 
 
-def context_of(
-    call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any], *, recent: bool
-) -> Response[Context]:
-    """Fill ``words_max`` words with what is known about a task."""
-    count = max(1, min(_MATCHES, words_max // _WORDS_MIN), words_max // _WORDS_USUAL)
-    lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = _listed(call, task, count, selection) or recall(call, task, count, selection, lap, only_current=True)
-    found = shown(call, recalled.fit, recalled.hits) if recalled.fit >= (fit_min or 0.0) else []
-    if lap:
-        lap("ReadMemories", len(found))
-    lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(found)
+def context_of(call: Call, request: ContextRequest) -> Response[Context]:
+    """Fill a budget of words with what is known about a task."""
+    criteria = request.criteria
+    recalled, found = _search(call, request)
+    lacking = Branch(call, request.current_project, request.branch).reasons(found)
     matches = [memory for memory in found if memory.id not in lacking]
-    if fit_min is None and matches and not _is_fair(matches[0]):
+    if request.fit_min is None and matches and not _is_fair(matches[0]):
         matches = []
-    here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)
-    spaces = spaces_of(call, selection)
-    here = None if here is None else present_names(call, here, spaces)
+    here = _find_projects(call, request)
     matched = {memory.id: memory for memory in matches}
     # A pinned memory comes whole, and keeps what its match has found out about it.
     always = [
         replace(matched.get(memory.id, memory), content=memory.content, passage=[])
-        for memory in pinned(call, spaces, None if here is None else names_at(call, here, selection.get("branch")))
+        for memory in pinned(call, criteria.spaces, None if here is None else names_at(call, here, request.branch))
     ]
     fit = matches[0].fit if matches else 0.0
-    if not (matches or always or recent):
+    if not (matches or always or request.wants_newest):
         return Response(Context("", [], 0, 0, fit))
 
     heading = _HEADING if fit >= CLEAR_FIT or always else _PERHAPS_HEADING
-    if words_max < _HEADING_WORDS_MIN:
+    if request.words_max < _HEADING_WORDS_MIN:
         heading = SHORT_HEADING
-    footer = Footer(Corrector(call, task, here, metadata=selection.get("metadata")), Form(call.is_by_model, here or ()))
-    finder = Finder(_turns(call, selection, spaces, CURRENT if _takes_threads(selection) else ()), here or ())
-    drafts, best_bytes_max = Drafts(call, [*matches, *always]), max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3)
-    lines = [*(drafts.draft(best, best_bytes_max) for best in matches[:1]), *map(drafts.draft, matches[1:])]
-    pins, missing = list(map(drafts.draft, always)), recalled.missing if matches else None
-    sections = Sections(call, task, selection) if any(memory.heading for memory in matches) else None
-    packer = Packer(footer, _words)
+    corrector = Corrector(call, request.task, here, metadata=criteria.metadata)
+    packer = Packer(Footer(corrector, Form(call.is_by_model, here or ())), _words)
     packer.want("matches", list({memory.id: memory for memory in (*matches, *always)}.values()))
-    sources = finder, Lists(call), drafts, lines, pins, sections, recent, missing, set(lacking)
-    read = _Read(call, task, selection, words_max, packer, heading, *sources)
+    turns = _turns(call, criteria, criteria.spaces, CURRENT if _takes_threads(criteria) else ())
+    drafts = Drafts(call, [*matches, *always])
+    best_bytes_max = max(LINE_BYTES_MAX, request.words_max * _WORD_BYTES_MAX // 3)
+    lines = [drafts.draft(best, best_bytes_max) for best in matches[:1]]
+    lines += map(drafts.draft, matches[1:])
+    has_items = any(memory.heading for memory in matches)
+    read = _Read(
+        call=call,
+        task=request.task,
+        criteria=criteria,
+        budget=request.words_max,
+        packer=packer,
+        heading=heading,
+        finder=Finder(turns, here or ()),
+        lists=Lists(call),
+        drafts=drafts,
+        matches=lines,
+        pins=list(map(drafts.draft, always)),
+        sections=Sections(call, request.task, criteria) if has_items else None,
+        wants_newest=request.wants_newest,
+        missing=recalled.missing if matches else None,
+        refused=set(lacking),
+    )
     CONTEXT.run(read)
-    given = {memory.id: memory for memory in packer.memories}
-    record = Given.of(list(given.values()))
-    quoted = recalled.explained([hit for hit in recalled.hits if hit.passage.id in given])
-    why = record.why | {hit.passage.id: hit.why for hit in quoted if hit.passage.id in matched}
+
+    packed = {memory.id: memory for memory in packer.memories}
     text = "\n".join(packer.lines())
-    result = Context(text, list(given), len(text.split()), packer.left_out("matches"), fit, read.missing_count)
-    return Response(result, replace(record, why=why))
+    result = Context(
+        text=text,
+        ids=list(packed),
+        words=len(text.split()),
+        left_out=packer.left_out("matches"),
+        fit=fit,
+        missing=read.missing_count,
+    )
+    given = Given.of(list(packed.values()))
+    quoted = recalled.add_reasons([hit for hit in recalled.hits if hit.passage.id in packed])
+    reasons = {hit.passage.id: hit.why for hit in quoted if hit.passage.id in matched}
+    return Response(result, replace(given, why=given.why | reasons))
 
 
-def _listed(call: Call, task: str, count: int, selection: Mapping[str, Any]) -> Recalled | None:
+def _search(call: Call, request: ContextRequest) -> tuple[Recalled, list[Found]]:
+    """Search for as many matches as the budget can hold, and read them unless the fit is too low."""
+    search = SearchRequest(
+        question=request.task,
+        criteria=request.criteria,
+        limit=max(1, min(_MATCHES, request.words_max // _WORDS_MIN), request.words_max // _WORDS_USUAL),
+        fit_min=request.fit_min or 0.0,
+        current_project=request.current_project,
+    )
+    lap = call.context.profile and call.context.profile.stopwatch()
+    recalled = _listed(call, request.task, search) or run_search(call, search, FOR_CONTEXT, lap)
+    found = shown(call, recalled.fit, recalled.hits) if recalled.fit >= search.fit_min else []
+    if lap:
+        lap("ReadMemories", len(found))
+    return recalled, found
+
+
+def _listed(call: Call, task: str, search: SearchRequest) -> Recalled | None:
     """List the memories for "What do you know about me?" and "List all decisions", but not for "I know"."""
-    if (types := listed_types(task)) is None or not (types or task.rstrip().endswith(QUESTION_MARKS)):
+    types = listed_types(task)
+    if types is None or not (types or task.rstrip().endswith(QUESTION_MARKS)):
         return None
-    listed = recall(call, None, count, {**selection, "types": selection.get("types") or types}, only_current=True)
+    listed = run_search(call, search.as_listing(types), FOR_CONTEXT)
     return listed if listed.hits else None
 
 
-class _Read(Struct, dict=True):
+def _find_projects(call: Call, request: ContextRequest) -> list[str] | None:
+    """Return the names of the project that the text is for: the current one, or else the selected one."""
+    if request.current_project:
+        return present_names(call, request.current_project, request.criteria.spaces)
+    selected = request.criteria.find(InProject)
+    return [selected.name] if selected and selected.name else None
+
+
+class _Read(Struct, dict=True, kw_only=True):
     """The sources of one text, and the steps that offer them to its packer."""
 
     call: Call
     task: str
-    selection: Mapping[str, Any]
+    criteria: Criteria
     budget: int
     packer: Packer
     heading: str
@@ -325,12 +366,13 @@ class _Read(Struct, dict=True):
 
     def newest_turns(self, until: float) -> None:
         """Add the newest turns of one space, except for the messages that are among the matches."""
-        call, selection, packer = self.call, self.selection, self.packer
-        if (space := _own_space(call, selection)) is None:
+        call = self.call
+        packer = self.packer
+        if (space := _own_space(call, self.criteria)) is None:
             return
-        statuses = [status for status in selection.get("statuses") or CURRENT if status in CURRENT]
+        statuses = [status for status in self.criteria.statuses or CURRENT if status in CURRENT]
         start = packer.size
-        for messages in newest_turns(_turns(call, selection, [space], statuses), space):
+        for messages in newest_turns(_turns(call, self.criteria, [space], statuses), space):
             part = [_brief(line) for line in lines_of(call, messages) if not packer.has_given(line.memory)]
             if packer.size_with(_RECENT_HEADING, part) > until:
                 if packer.size == start:
@@ -389,27 +431,25 @@ def _brief(line: Line) -> Line:
     return replace(line, text=shortened(line.text, PASSAGE_CHARACTERS if is_reply else LINE_BYTES_MAX))
 
 
-def _own_space(call: Call, selection: Mapping[str, Any]) -> str | None:
+def _own_space(call: Call, criteria: Criteria) -> str | None:
     """Return the user's own among the searched spaces: the only one, the one in ``space``, or the caller's home."""
-    spaces, rights = spaces_of(call, selection), call.context.caller.spaces
-    own = selection.get("space")
+    spaces = criteria.spaces
+    rights = call.context.caller.spaces
+    own = criteria.main_space
     if own is None:
         own = spaces[0] if len(spaces) == 1 else rights and rights.home
     return own if own in spaces else None
 
 
-def _turns(call: Call, selection: Mapping[str, Any], spaces: list[str], statuses: Sequence[str]) -> Turns:
-    """Return the turns whose messages are selected."""
+def _turns(call: Call, criteria: Criteria, spaces: list[str], statuses: Sequence[str]) -> Turns:
+    """Return the turns of some spaces whose messages have these statuses, and satisfy the conditions."""
     corpus = Corpus(call, spaces, statuses)
-    filters = list(filters_of(corpus, selection))
-    if (project := selection.get("project")) is not None:
-        filters.append(partial(corpus.in_projects, projects=[present_name(call, project, spaces)]))
-    return Turns(call, corpus, filters)
+    return Turns(call, corpus, criteria.masks(corpus))
 
 
-def _takes_threads(selection: Mapping[str, Any]) -> bool:
-    """Return False for a selection of single messages, such as those of one speaker."""
-    return not any(selection.get(name) for name in ("speaker", "types", "importance", "confidence", "statuses"))
+def _takes_threads(criteria: Criteria) -> bool:
+    """Return False if the criteria select single messages, such as those of one speaker."""
+    return not criteria.statuses and all(condition.keeps_threads for condition in criteria.conditions)
 
 
 def _words(text: str) -> int:

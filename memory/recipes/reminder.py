@@ -185,7 +185,7 @@ class _Read:
         if any(memory.heading for memory in memories):
             singles = sum(min(line_bytes(memory.content), LINE_BYTES_MAX) for memory in memories if not memory.heading)
             budget = Budget(min(_SECTIONS_BYTES, int(until) - offer.size - singles - _HEADING_BYTES))
-            sections = Sections(offer.call, self._texts[0], {}, is_discreet=offer.workspace.is_repository)
+            sections = Sections(offer.call, self._texts[0], is_discreet=offer.workspace.is_repository)
             excerpts = sections.of(memories, budget, fills=self.fit >= CLEAR_FIT)
         part_for = partial(self.earlier.finder.part_for, text=self._searched[0])
         in_dialogue = _THREAD if self._has_clear_thread else None

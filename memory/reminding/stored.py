@@ -28,7 +28,7 @@ from ..ranking.hits import shown
 from ..ranking.later import BEYOND, later_first
 from ..ranking.missing import Missing
 from ..ranking.question import Question, understand
-from ..ranking.ranking import WEIGHTS, Ranking, Recalled
+from ..ranking.ranking import WEIGHTS, Ranked, Ranking
 from ..ranking.times import WITHIN, Calendar
 from ..ranking.top import Hit
 from ..schema import CLEAR_FIT, KNOWN_FIT
@@ -110,7 +110,7 @@ class Stored:
     def _best(self, ranking: Ranking, k: int, filters: list[Filter]) -> list[Hit]:
         """Rank a few more than ``k`` memories, with equal texts once."""
 
-        def search(further: Sequence[Filter] = ()) -> Recalled:
+        def search(further: Sequence[Filter] = ()) -> Ranked:
             return ranking.best(k + BEYOND, filters, further)
 
         hits = EqualTexts(self._corpus, ranking, filters).distinct_hits(search().hits, search, k + BEYOND, k)

@@ -11,12 +11,15 @@ from msgspec.structs import replace
 from memoradb.core.limits import MCP_REPLY_BYTES
 
 from ..call import Call
+from ..correcting.corrector import Corrector
 from ..model.access import Audience
 from ..model.status import status_of
 from ..model.visibility import no_memory, taken_back
 from ..outputs import Found
 from ..ranking.hits import HIT, places_of, whole
 from ..schema import IS_MEMORY
+from ..selecting.gate import Gate
+from ..threads.surroundings import surroundings
 
 EARLIER, LATER = "earlier in its thread", "later in its thread"
 PIECE_BYTES: Final = MCP_REPLY_BYTES // 3
@@ -35,10 +38,6 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
 
     Without ``spaces``, it may be of any space. For a model, a very long text comes in several results.
     """
-    from ..correcting.corrector import Corrector
-    from ..selecting.gate import Gate
-    from ..threads.surroundings import surroundings  # loads NumPy
-
     rows: list[Any] = call.rows(_BY_ID, id=id)[:1]
     if not rows:
         raise no_memory(call, id)

@@ -10,8 +10,8 @@ import msgspec
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from ..call import Call
-from ..graph.names import Names, key_of, spaces_naming
-from ..graph.spaces import IN_SPACES, around
+from ..graph.names import named_nodes
+from ..graph.spaces import IN_SPACES
 from ..model.status import status_of
 from ..model.visibility import IS_ADMITTED
 from ..operation_result import OperationResult
@@ -20,10 +20,6 @@ DEPTH_MAX: Final = 4
 
 _SEEN: Final = f"m.status <> 'retracted' AND {IS_ADMITTED} AND {IN_SPACES}"
 _MEMORY: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_SEEN} RETURN id(m)"
-_HERE: Final = "($spaces IS NULL OR coalesce(n.space, '') IN $spaces)"
-_ENTITY: Final = f"MATCH (n:Entity {{key: $key}}) WHERE {_HERE} RETURN id(n)"
-_CONCEPT: Final = f"MATCH (n:Concept {{key: $key}}) WHERE {_HERE} RETURN id(n)"
-_ALIAS: Final = f"MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) AND {_HERE} RETURN id(n)"
 _STEP: Final = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
 MATCH (n)-[r]-(m)
@@ -56,17 +52,6 @@ class Connection(OperationResult, msgspec.Struct):
     relation: Annotated[str, "The relationship type."]
     target: Annotated[Thing, "The end node."]
     distance: Annotated[int, "Number of hops from `start`."]
-
-
-def named_nodes(call: Call, name: str, spaces: list[str] | None = None) -> list[int]:
-    """Return the node ids of entities and concepts with this name or a joined one or, failing that, alias."""
-    spaces, found = spaces and list(dict.fromkeys(around(call, space) for space in spaces)), list[int]()
-    for space in spaces_naming(call, name) if spaces is None else spaces:
-        names = Names(call, space)
-        keys = [key_of(one) for one in names.same(name if names.entity(name) else names.meant(name, {}))]
-        found += [id for key in keys for (id,) in call.rows(_ENTITY, key=key, spaces=[space])]
-    found += [id for (id,) in call.rows(_CONCEPT, key=key_of(name), spaces=spaces)]
-    return found or [id for (id,) in call.rows(_ALIAS, key=name.lower(), spaces=spaces)]
 
 
 def connections(

@@ -1,5 +1,9 @@
-"""The first stage of a read: select what may be read. Start with ``corpus``, the passages of some spaces.
+"""The first stage of a read: select what may be read. Start with ``request``, then ``admission``.
 
-``filters`` apply the caller's conditions, ``gate`` what an audience may read, and ``workspace`` what a hook may offer.
-``messages``, ``turns`` and ``outline`` give the structure of conversations and notes.
+- ``request`` has what a caller asks for, and ``conditions`` what each of its filters means. ``masks`` computes those
+  over arrays, and ``filters`` applies such functions.
+- ``corpus`` has the passages of some spaces.
+- ``gate`` tells what an audience may read, ``own_session`` what the asking session has already, and ``workspace`` what
+  a hook may offer. ``admission`` joins conditions, gate and session for one search.
+- ``messages``, ``turns`` and ``outline`` give the structure of conversations and notes.
 """

@@ -11,8 +11,11 @@ import memoradb
 from memoradb.core.caller import OWNER
 from memoradb.core.temporal import DateTime
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.ranking import searching
+from memoradb.memory.ranking.searching import run_search
 from memoradb.memory.schema import SCHEMA, TEXT_INDEX, Status
+from memoradb.memory.search.pipelines import SINGLE_MEMORIES
+from memoradb.memory.selecting.request import SearchRequest
+from memoradb.memory.selection import read_criteria
 from memoradb.storage.view import Element
 
 EVERYTHING = {"statuses": Status.NAMES}
@@ -56,7 +59,8 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now)
     call.shares_nodes = call.is_by_model = call.is_by_window = False
     call.guarded = call.unguarded = call
-    found = searching.recall(call, question, k, selection or {})
-    hits = found.explained(found.hits)
+    request = SearchRequest(question=question, criteria=read_criteria(call, selection or {}), limit=k)
+    found = run_search(call, request, SINGLE_MEMORIES)
+    hits = found.add_reasons(found.hits)
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in hits]
-    return replace(found, hits=hits, explained=list)
+    return replace(found, hits=hits, add_reasons=list)

@@ -12,7 +12,8 @@ from memoradb.core.temporal import DateTime
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.ranking import ranking
 from memoradb.memory.ranking.later import BEYOND
-from memoradb.memory.ranking.ranking import WEIGHTS, Recalled
+from memoradb.memory.ranking.ranking import WEIGHTS
+from memoradb.memory.ranking.searching import Recalled
 from memoradb.memory.schema import SCHEMA, TEXT_INDEX
 from memoradb.memory.selecting.corpus import Corpus
 from memoradb.storage.text.analyzer import analyzer

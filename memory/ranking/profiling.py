@@ -1,4 +1,4 @@
-"""The stages of a recall, as EXPLAIN and PROFILE show them below its procedure call."""
+"""The parts of a recall, as EXPLAIN and PROFILE show them below its procedure call."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def recall_stages(state: State, view: GraphView) -> Iterator[tuple[str, str]]:
-    """Yield the name and description of each stage that ``ranking.hits.find`` runs on a view."""
+    """Yield the name and description of each stage that PROFILE measures in a search of a view."""
     from ..selecting.corpus import has_text_index
     from .meaning import online_index
 

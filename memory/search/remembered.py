@@ -1,0 +1,36 @@
+"""Read whole memories by a statement, as ``get``, ``recent`` and ``concepts`` return them."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator
+from typing import Any, Final
+
+from ..call import Call
+from ..graph import metadata
+from ..local_time import local
+from ..model.fields import Use, named
+from ..model.status import status_of
+from ..model.withdrawals import REPEATS
+from ..outputs import Remembered
+
+_OWN: Final = named(Use.SHOW)
+SHOWN: Final = f"""\
+RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
+  [label IN labels(m) WHERE label <> 'Memory'] AS type,
+  [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about,
+  head([(m)-[:{REPEATS}]->(other) | other.id]) AS repeats"""
+"""The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
+
+
+def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
+    """Run a statement that ends in ``SHOWN`` and yield its memories."""
+    for node, *own, labels, session, about, repeats in call.rows(text, **parameters):
+        values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
+        values["status"] = status_of(call, node)
+        values["metadata"] = metadata.fields_of(values.get("metadata"))
+        if "at" in values:
+            values["at"] = local(values["at"], call.zone)
+        values["repeats"] = repeats
+        type = labels[0].lower() if labels else "observation"
+        yield Remembered(**values, type=type, session=session[0] if session else None, about=about)
