@@ -70,7 +70,8 @@ class Call:
         context = self.context.guarded(replace(spaces, hides_withheld=True))
         call = Call(context, self.state, is_repeat=self._is_repeat)
         call._unguarded = Call(self.context, self.state)  # not self: a cycle would keep the snapshot until a collection
-        call.constants = call._unguarded.constants = self.constants
+        call.constants = self.constants
+        call._unguarded.constants = self.constants
         return call
 
     @property
@@ -81,7 +82,9 @@ class Call:
     def fresh(self) -> Call:
         """Return a call on the same view, for an answer that is recorded by itself."""
         call = Call(self.context, self.state, is_repeat=self._is_repeat)
-        call._unguarded, call.session, call.constants = self._unguarded, self.session, self.constants
+        call._unguarded = self._unguarded
+        call.session = self.session
+        call.constants = self.constants
         return call
 
     def as_asked(self, operation: str, inputs: Mapping[str, Any], given: Given | None, time_ns: int) -> Asked | None:

@@ -70,7 +70,8 @@ class MemoryLayer(State):
         """Run ``graph.separating`` in a transaction of its own, which a restricted caller could not do."""
         from .graph.separating import make_schema_of_spaces
 
-        procedure, options = make_procedure("memory.separate", (), (), list, mode="WRITE"), Options()
+        procedure = make_procedure("memory.separate", (), (), list, mode="WRITE")
+        options = Options()
         with self.engine.storage.begin(exclusive=True) as transaction:
             with self.engine.context_of(procedure, options, transaction) as context:
                 make_schema_of_spaces(Call(context, self))

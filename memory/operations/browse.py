@@ -29,7 +29,8 @@ def recent(
     """List the most recent memories, newest first."""
     where, parameters = read_criteria(call, selection).predicate(call)
     if floor := _sampled_time(call, where, parameters, skip + limit):
-        where, parameters["floor"] = f"coalesce(m.at >= $floor, true) AND {where}", floor
+        where = f"coalesce(m.at >= $floor, true) AND {where}"
+        parameters["floor"] = floor
     text = f"""\
 MATCH (m:Memory) WHERE {where}
 WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit

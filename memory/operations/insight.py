@@ -109,20 +109,21 @@ def statistics(
     )
     oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
     found = Statistics(
-        sum(statuses[status] for status in CURRENT),
-        dict(types),
-        dict(statuses),
-        sessions,
-        entities,
-        concepts,
-        sorted(spaces),
-        oldest,
-        newest,
+        memories=sum(statuses[status] for status in CURRENT),
+        types=dict(types),
+        statuses=dict(statuses),
+        sessions=sessions,
+        entities=entities,
+        concepts=concepts,
+        spaces=sorted(spaces),
+        oldest=oldest,
+        newest=newest,
     )
     conditions = read_conditions(call, StatisticsFilters, filters)
     if conditions or by:
         found.total, groups = _groups(call, by, zone or call.zone or "Z", conditions)
-        found.groups, first = groups[:limit], call.state.question_log.oldest()
+        found.groups = groups[:limit]
+        first = call.state.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
     return Response(found, Given())
 
@@ -141,7 +142,8 @@ def _groups(call: Call, by: str | None, zone: str, conditions: Sequence[Conditio
         *["OPTIONAL MATCH (m)-[:IN_SESSION]->(s)"] * (by == "session"),
         f"RETURN {key}, {_FATES}",
     ]
-    total, groups = Group(None), dict[Any, Group]()
+    total = Group(None)
+    groups: dict[Any, Group] = {}
     rows = call.rows("\n".join(lines), **parameters, disputed=call.rows(_DISPUTED)[0][0])
     for value, count, is_used, is_corrected, is_disputed, status, is_printed in paced(rows):
         name = None if value is None else str(value)

@@ -258,7 +258,8 @@ def _for_prompt(
     else:
         _correct(offer, conversation)
     _brief_on_entering(offer, conversation, job.asker)
-    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size
+    fit = 0.0
+    room_bytes = TEXT_BYTES_MAX - offer.size
     if room_bytes > 0:
         fit = add_reminders(offer, prompt, min_fit, is_first=not conversation.prompts)
     if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
@@ -299,7 +300,8 @@ def _conversation(call: Call, asker: Asker) -> Conversation:
     """Return what a session was given. A subagent counts as a session of its own."""
     name = asker.session
     if name and (agent := asker.agent):
-        call.recorded["session"] = name = f"{name}/{agent}"  # a later holder looks it up by this name
+        name = f"{name}/{agent}"
+        call.recorded["session"] = name  # a later holder looks it up by this name
     call.session = name
     return call.conversation(name)
 
@@ -313,7 +315,8 @@ def _correct(offer: Offer, conversation: Conversation, budget_bytes: int = CORRE
     """Begin an offer with what has changed of the memories that the session was given."""
     from ..reminding.changes import Corrections  # loads NumPy
 
-    call, stamp = offer.call, offer.footer.corrector.stamp
+    call = offer.call
+    stamp = offer.footer.corrector.stamp
     if _is_up_to_date(call, conversation):
         conversation.claims_compared = stamp
         return
@@ -322,7 +325,8 @@ def _correct(offer: Offer, conversation: Conversation, budget_bytes: int = CORRE
     if conversation.claims_compared != stamp:
         is_complete &= corrections.add_repeated(offer, budget_bytes)
     if is_complete and not offer.told:  # a text may yet come too late
-        conversation.compared_at, conversation.claims_compared = call.context.position, stamp
+        conversation.compared_at = call.context.position
+        conversation.claims_compared = stamp
 
 
 def _brief(offer: Offer, budget_bytes: int, asker: Asker) -> None:
@@ -362,12 +366,22 @@ def _offer(
     from ..selecting.workspace import Workspace
     from ..transfer.instruction_files import not_to_offer
 
-    spaces, is_subagent = searched(call, asker.space, asker.spaces), bool(asker.agent)
-    projects, session = present_names(call, asker.current_project, spaces), asker.session
+    spaces = searched(call, asker.space, asker.spaces)
+    is_subagent = bool(asker.agent)
+    projects = present_names(call, asker.current_project, spaces)
+    session = asker.session
     stale, loaded = not_to_offer(call, asker.current_project, is_subagent, assistant)
     asks = not is_subagent if assistant else bool(session) and may_ask(call, is_subagent)
     workspace = Workspace(
-        spaces, projects, asker.branch, session, stale + loaded, conversation.compacted_ns, asks, stale, worktree
+        spaces=spaces,
+        projects=projects,
+        branch=asker.branch,
+        session=session,
+        left_out=stale + loaded,
+        compacted_ns=conversation.compacted_ns,
+        asks=asks,
+        stale=stale,
+        worktree=worktree,
     )
     return Offer(call, Corpus(call, spaces, CURRENT), workspace, conversation, prompt)
 

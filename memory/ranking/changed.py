@@ -40,7 +40,8 @@ def changed_hits(call: Call, criteria: Criteria, corrector: Corrector, asked: Qu
             return False
         return change.kind == "corrected" or asked is not None or call.is_by_model
 
-    corpus, hits = Corpus(call, criteria.spaces, (*CURRENT, "ended", *FORGOTTEN)), list[Hit]()
+    corpus = Corpus(call, criteria.spaces, (*CURRENT, "ended", *FORGOTTEN))
+    hits: list[Hit] = []
     filters = criteria.without(Since, Until).masks(corpus)
     for change in sorted(filter(is_wanted, changes(call)), key=lambda change: -(change.time_ns or 0)):
         rows = passing(corpus.rows_of(np.array([change.slot]))[1][:1], filters)

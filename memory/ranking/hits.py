@@ -67,10 +67,12 @@ def whole(call: Call, places: Iterable[tuple[int, int]], fit: float = 1.0, why: 
 
 
 def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
-    """Read the properties of the hits."""
+    """Return a result for each hit, with the stored properties of its memory and the ``fit`` of the search."""
     if not hits:
         return []
-    view, found, fit = call.context.view, list[Found](), round(fit * 1_000) / 1_000
+    view = call.context.view
+    found: list[Found] = []
+    fit = round(fit * 1_000) / 1_000
     cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
     known = cache.table(view, call.zone, repetitions_stamp(view))
     if unknown := [hit for hit in hits if (hit.slot, hit.session) not in known]:
@@ -79,7 +81,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     # To a model, the path under another home would look like another project.
     renames_folders = call.is_by_model and call.context.caller.is_local and REACH in view.property_keys()
     for hit in checked(hits):
-        stored, passage = known[hit.slot, hit.session], hit.passage
+        stored = known[hit.slot, hit.session]
+        passage = hit.passage
         result = replace(
             stored,
             id=passage.id,
@@ -101,7 +104,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             follow_up=hit.follow_up and _quote(hit.follow_up),
         )
         if hit.times > 1:
-            result.times, result.days = hit.times, list(hit.days)
+            result.times = hit.times
+            result.days = list(hit.days)
         if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
             result.valid_from = None
         if renames_folders and result.project:

@@ -126,6 +126,7 @@ class Ranking:
         call: Call,
         corpus: Corpus,
         question: str,
+        *,
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
         projects: Sequence[str] = (),
@@ -133,11 +134,18 @@ class Ranking:
         searched: Searched | None = None,
     ) -> None:
         """``narrow`` may drop some words of the question. With ``searched``, only the words of those passages count."""
-        self._call, self._corpus, self._lap, self._turns, self._searched = call, corpus, lap, turns, searched
-        self._projects, self._have_lapsed = projects if corpus.has_projects else (), partial(have_lapsed, corpus, call)
+        self._call = call
+        self._corpus = corpus
+        self._lap = lap
+        self._turns = turns
+        self._searched = searched
+        self._projects = projects if corpus.has_projects else ()
+        self._have_lapsed = partial(have_lapsed, corpus, call)
         self.calendar = Calendar(corpus, call.now, searched and searched.mask)
         asked = understand(question, corpus, self.calendar)
-        asked = self.asked = narrow(asked) if narrow else asked
+        if narrow:
+            asked = narrow(asked)
+        self.asked = asked
         if lap:
             lap("AnalyseQuestion", len(asked.words))
         if not asked.is_about_date and (questions := questions_of(call.state)):
@@ -158,8 +166,10 @@ class Ranking:
             ]
             if any(file.spelling.endswith(identifier) for identifier in self._identifiers):
                 self._exact = union_of(self._exact, corpus.rows_of(file.slots)[1][-PASSAGES_MAX:])
-        self._spelled, self._others = dict(asked.words), list[Postings]()
-        """The token of each searched term, and the postings of those that are not the question's."""
+        self._spelled = dict(asked.words)
+        """The token of each searched term."""
+        self._others: list[Postings] = []
+        """The postings of the searched terms that are not the question's."""
         self._links = Links(corpus, asked, self.terms)
         self._scored = [term.within(searched.mask) for term in self.terms] if searched else self.terms
         self._clues = Clues(call, corpus, asked, self._scored, searched)
@@ -171,7 +181,8 @@ class Ranking:
         """Search also for words that an answer might contain. Return False if they add nothing."""
         if not text or self.asked.is_about_date:
             return False
-        corpus, text = self._corpus, text[:QUESTION_MAX]
+        corpus = self._corpus
+        text = text[:QUESTION_MAX]
         words = written(tokens(text), corpus) | of_stop_words(text, corpus)
         terms = corpus.postings_for([term for term in words if term not in self._spelled][:OTHERS_MAX], text)
         self._spelled |= {term.name: words[term.name] for term in terms}
@@ -200,7 +211,8 @@ class Ranking:
             hits = [replace(hit, has_lapsed=has_lapsed) for hit, has_lapsed in zip(hits, lapsed, strict=False)]
         for number, hit in enumerate(hits):
             if hit.match < CLEAR_FIT and "\n" in hit.passage.text and self._is_named_by_title(hit):
-                hits[number], search.fit = replace(hit, match=CLEAR_FIT), max(search.fit, CLEAR_FIT)
+                hits[number] = replace(hit, match=CLEAR_FIT)
+                search.fit = max(search.fit, CLEAR_FIT)
         return Ranked(search.fit, hits)
 
     def of_date(self, hits: list[Hit]) -> list[Hit]:
@@ -219,7 +231,8 @@ class Ranking:
         """Set ``is_own_match`` in hits of the latest search."""
         if not hits or self.asked.is_about_date:
             return hits
-        places, parts = [hit.shown for hit in hits], self._latest.parts
+        places = [hit.shown for hit in hits]
+        parts = self._latest.parts
         signs = [held.take(places) == 1 for held in self._latest.words.holds.values()]
         signs += (parts[name].take(places) > 0 for name in _MATCHES[1:] if name in parts)
         if self._nearness:
@@ -241,11 +254,13 @@ class Ranking:
         return len(distinct(self._corpus.version.slots.take(passing(rows, filters))))
 
     def _rows_like(self, hit: Hit) -> IntArray:
-        corpus, words = self._corpus, self._latest.words
+        corpus = self._corpus
+        words = self._latest.words
         terms = (term for term in (*self._scored, *self._others) if term.name in words.holds)
         if not (own := [term.rows for term in terms if words.holds[term.name][hit.shown] == 1]):
             return np.zeros(0, np.int64)  # it is only near in meaning
-        rows, row = reduce(intersection_of, own).astype(np.int64), words.rows[hit.shown : hit.shown + 1]
+        rows = reduce(intersection_of, own).astype(np.int64)
+        row = words.rows[hit.shown : hit.shown + 1]
         rows = corpus.index.among(rows.compress(corpus.group_of(rows) == corpus.group_of(row)))
         return rows.compress(self.are_of_date(rows) == self.are_of_date(row))
 
@@ -274,7 +289,8 @@ class Ranking:
         """Rank the passages that match in any way and pass the filters."""
         corpus = self._corpus
         scorer = corpus.reader.scorer(corpus.index, [*self._scored, *self._others])
-        text_filters, further = _measured(filters, "SearchPassages", lap), [self._exact, self._links.about_subjects()]
+        text_filters = _measured(filters, "SearchPassages", lap)
+        further = [self._exact, self._links.about_subjects()]
         leading, chosen = preselected(scorer, self._most(k), text_filters, self._named(), self._bonus, corpus.is_small)
         if self.cites:
             self._citations = Citations(corpus, leading, self._have_lapsed)
@@ -299,7 +315,8 @@ class Ranking:
 
     def _named(self) -> Iterator[IntArray]:
         """Yield the passages that count without a word."""
-        corpus, asked = self._corpus, self.asked
+        corpus = self._corpus
+        asked = self.asked
         if asked.is_about_date:
             yield self.calendar.near(asked.dates)
         if asked.speaker is not None:
@@ -325,11 +342,15 @@ class Ranking:
     def _words(self, scorer: Scorer, rows: IntArray) -> Words:
         """Score the searched terms in ascending rows. Those that the selection has not summed are looked up."""
         near = scorer.narrowed(rows)
-        words, shares, missing = Words(rows, near.around(rows), np.zeros(len(rows)), {}), near.shares, scorer.terms
+        words = Words(rows, near.around(rows), np.zeros(len(rows)), {})
+        shares = near.shares
+        missing = scorer.terms
         if self._turns and len(shares) > 1:  # the sums count neighbours that a captured message takes no words from
             shares = shares * self._turns.may_borrow(words.around)
         elif scorer.knows_nearness:
-            words.text, words.holds, missing = scorer.sums.take(rows), scorer.nearness(rows), scorer.waiting
+            words.text = scorer.sums.take(rows)
+            words.holds = scorer.nearness(rows)
+            missing = scorer.waiting
         for terms, scores in near.look_up(missing, words.around):
             words.text += (scores * shares).max(axis=1).sum(axis=0)
             words.holds.update(zip([term.name for term in terms], ((scores > 0) * shares).max(axis=1), strict=True))
@@ -337,13 +358,18 @@ class Ranking:
 
     def _scores(self, words: Words, leading: BoolArray, allowed: BoolArray) -> Scores:
         """Compute all components. They are relative to the ``leading`` rows, which no filter affects."""
-        corpus, asked, rows, holds = self._corpus, self.asked, words.rows, dict(words.holds)
+        corpus = self._corpus
+        asked = self.asked
+        rows = words.rows
+        holds = dict(words.holds)
         cache = self._call.state.cache(_ConstantSignals)
         constant = corpus.taken(cache, rows, self._constant_signals, self._call.now.days)
         further = sum(holds.pop(term.name) * corpus.rarity(term.documents) for term in self._others)
 
         parts = self._plain_parts(rows)
-        topical = text = parts["text"] = np.minimum(1.0, words.text / (largest(words.text * leading) or 1.0))
+        text = np.minimum(1.0, words.text / (largest(words.text * leading) or 1.0))
+        parts["text"] = text
+        topical = text
         if self._citations and len(self._citations.rows):
             parts["cited"], parts["distilled"], is_fact = self._citations.parts(rows, text)
             topical = np.where(is_fact, text, (text + parts["cited"]) / 2)
@@ -358,7 +384,8 @@ class Ranking:
         if not asked.dates:
             parts["faded"] = constant["faded"]
         if len(self._exact):
-            rarity, own = self._rarity(), set(tokens(" ".join(self._identifiers)))
+            rarity = self._rarity()
+            own = set(tokens(" ".join(self._identifiers)))
             # In Chinese, a number is part of a longer token, but a term of its own.
             share = sum(rarity[term] for term, token in asked.words.items() if token in own or term in own)
             parts["exact"] = among(rows, self._exact) * (share / (sum(rarity.values()) or 1.0))
@@ -383,7 +410,9 @@ class Ranking:
 
     def _plain_parts(self, rows: IntArray) -> dict[str, Any]:
         """Return the components that depend on neither words nor other rows."""
-        corpus, asked, parts = self._corpus, self.asked, dict[str, Any]()
+        corpus = self._corpus
+        asked = self.asked
+        parts: dict[str, Any] = {}
         if asked.speaker is not None:
             parts["speaker"] = corpus.said_by(asked.speaker).take(corpus.group_of(rows))
         if corpus.assistants is not None and not asked.wants_replies:
@@ -399,14 +428,16 @@ class Ranking:
         return parts
 
     def _constant_signals(self, rows: IntArray) -> NDArray[Any]:
-        corpus, signals = self._corpus, np.empty(len(rows), _CONSTANT)
+        corpus = self._corpus
+        signals = np.empty(len(rows), _CONSTANT)
         signals["session"] = sessions_of(corpus, rows)
         signals["faded"] = 1 - strengths(corpus.view, corpus.version.slots.take(rows), self._call.now.days)
         return signals
 
     def _rarity(self) -> dict[str, float]:
         """Return how much each term tells about the topic."""
-        rarity, asked = self._links.rarity, self.asked
+        rarity = self._links.rarity
+        asked = self.asked
         return rarity if asked.is_about_date else rarity | dict.fromkeys(asked.date_terms & rarity.keys(), 0.0)
 
     def _matches(self, rows: IntArray, holds: dict[str, FloatArray], further: Any, parts: dict[str, Any]) -> FloatArray:
@@ -429,7 +460,10 @@ class Ranking:
 
     def _weigh_by_coverage(self, scores: Scores, holds: dict[str, FloatArray], further: Any) -> None:
         """Let a date count as far as a passage covers the topic, and meaning the more, the less any passage does."""
-        asked, parts, allowed, rarity = self.asked, scores.parts, scores.eligible, self._rarity()
+        asked = self.asked
+        parts = scores.parts
+        allowed = scores.eligible
+        rarity = self._rarity()
         covered: Any = sum(rarity[term] * shares for term, shares in holds.items()) * allowed
         if asked.dates and not asked.is_about_date and asked.speaker is None:
             if covered.any():
@@ -461,7 +495,10 @@ class Ranking:
         return explained
 
     def _why(self, hit: Hit) -> str:
-        rows, holds, weights, cues = self._latest.words.rows, self._latest.words.holds, self._latest.weights, []
+        rows = self._latest.words.rows
+        holds = self._latest.words.holds
+        weights = self._latest.weights
+        cues: list[str] = []
         terms = [term for term in self._spelled if term in holds and holds[term].item(hit.shown) == 1]
         files = [file for file in self._files if hit.slot in file.slots]
         terms = [term for term in terms if not any(term in file.terms for file in files)]

@@ -67,8 +67,10 @@ _FIT_MIN: Final = 0.25
 """Lower than for the hook, since the caller has asked: a missing memory costs more here than a needless one."""
 _MATCHES: Final = 100
 """The matches that are tried, unless a budget is very small or large."""
-_WORDS_MIN, _WORDS_USUAL = 2, 10
-"""The words of the shortest line, and of a short one. They tell how many memories a budget can hold."""
+_WORDS_MIN: Final = 2
+"""The words of the shortest line."""
+_WORDS_USUAL: Final = 10
+"""The words of a short line. With ``_WORDS_MIN``, it tells how many memories a budget can hold."""
 _NOTICE_WORDS: Final = 8
 """The length of the line that says what is missing. With 15 words, BEAM's evidence falls by half a point."""
 _WORD_BYTES_MAX: Final = 8
@@ -196,7 +198,7 @@ class _Read(Struct, dict=True, kw_only=True):
     drafts: Drafts
     matches: Sequence[Line]
     pins: Sequence[Line]
-    """These two have drafts, which are completed if they may fit."""
+    """The lines of ``matches`` and ``pins`` are drafts, which are completed only if they may fit."""
     sections: Sections | None
     """None if no match is an item of a note."""
     wants_newest: bool
@@ -257,7 +259,8 @@ class _Read(Struct, dict=True, kw_only=True):
 
     def add_best(self, matches: Sequence[Line], until: float) -> None:
         """Add the best match that may be given, and cut it if it does not fit. Instructions are never cut."""
-        packer, heading = self.packer, self.heading
+        packer = self.packer
+        heading = self.heading
         parts = (self.finder.part_for(line, self.task, is_needed=True) for line in map(self.drafts.completed, matches))
         if not (part := next(filter(None, parts), None)):
             return
@@ -385,7 +388,8 @@ def _lines(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float]
     return lambda read, until: read.add(chosen(read), until)
 
 
-_HAS_LINES, _IS_ITEM_BEST = attrgetter("lines"), attrgetter("is_item_best")
+_HAS_LINES: Final = attrgetter("lines")
+_IS_ITEM_BEST: Final = attrgetter("is_item_best")
 _LEAVING_LATER_WORDS: Final = leaving(_Read.room_at_end)
 _LEAVING_NOTICE: Final = leaving(attrgetter("room_for_notice"))
 

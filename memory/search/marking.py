@@ -57,7 +57,8 @@ def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] |
     Returns:
         The id and text of each changed source that a mark quotes.
     """
-    index, view = StaleIndex(call), call.unguarded.context.view
+    index = StaleIndex(call)
+    view = call.unguarded.context.view
     memories = list(_quoting(results))
     for found in [memory for memory in memories if isinstance(memory, Found)]:
         memories += _quoting([found.section, *(getattr(found, name) for name in _TURN)])

@@ -21,7 +21,8 @@ from ..schema import IS_MEMORY
 from ..selecting.gate import Gate
 from ..threads.surroundings import surroundings
 
-EARLIER, LATER = "earlier in its thread", "later in its thread"
+EARLIER = "earlier in its thread"
+LATER = "later in its thread"
 PIECE_BYTES: Final = MCP_REPLY_BYTES // 3
 """Bytes of JSON in one piece of a text for a model. A reply has each piece twice."""
 
@@ -48,7 +49,9 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     memory.status = status_of(call, rows[0][0])
     if call.is_by_model and not Gate(call, Audience.SEARCH).admits_one(slot):
         raise taken_back(id)
-    found, why, corrector = [memory], EARLIER, Corrector(call)
+    found = [memory]
+    why = EARLIER
+    corrector = Corrector(call)
     for message in surroundings(call, memory, slot):
         if message.id == id or (message.at and memory.at and message.at.utc_ns() > memory.at.utc_ns()):
             why = LATER
