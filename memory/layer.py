@@ -136,7 +136,7 @@ class MemoryLayer(State):
                 from .editing.repeats import withhold_repeats  # loads NumPy
 
                 withhold_repeats(call, call.created)
-            if quoting := _quoting(call, results, response, operation.writes):
+            if quoting := _select_quoting(call, results, response, operation.writes):
                 from .search.marking import correct_results  # loads NumPy
 
                 quotes = correct_results(
@@ -208,7 +208,7 @@ def _tell_of_missing(
         call.context.notify(NotificationKind.MORE_RESULTS, description)
 
 
-def _quoting(call: Call, results: list[Any], response: Response[Any], writes: bool) -> list[Any]:
+def _select_quoting(call: Call, results: list[Any], response: Response[Any], writes: bool) -> list[Any]:
     """Return the results that may need corrections. A write quotes other memories only as ``similar``."""
     if not call.is_by_model:
         return results if response.given and response.given.texts and not writes else []

@@ -13,7 +13,7 @@ from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Skip, operation
 from ..outputs import Remembered
 from ..response import Given, Response, give
-from ..search.remembered import SHOWN, shown
+from ..search.remembered import SHOWN, load_remembered
 from ..search.traversal import Connection, connections
 from ..selection import Selection, read_criteria
 
@@ -28,17 +28,17 @@ def recent(
 ) -> Response[list[Remembered]]:
     """List the most recent memories, newest first."""
     where, parameters = read_criteria(call, selection).predicate(call)
-    if floor := _sampled_time(call, where, parameters, skip + limit):
+    if floor := _sample_earliest_time(call, where, parameters, skip + limit):
         where = f"coalesce(m.at >= $floor, true) AND {where}"
         parameters["floor"] = floor
     text = f"""\
 MATCH (m:Memory) WHERE {where}
 WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
-    return give(list(shown(call, text, {**parameters, "skip": skip, "limit": limit})))
+    return give(list(load_remembered(call, text, {**parameters, "skip": skip, "limit": limit})))
 
 
-def _sampled_time(call: Call, where: str, parameters: dict[str, Any], count: int) -> DateTime | None:
+def _sample_earliest_time(call: Call, where: str, parameters: dict[str, Any], count: int) -> DateTime | None:
     """Return a time that more than ``count`` selected memories reach, if the last ones stored show one."""
     import numpy as np  # imported lazily: code that only reads the declarations does not need it
 
@@ -73,7 +73,7 @@ WITH m, count(n) AS shared ORDER BY shared DESC, m.at DESC, m.id DESC SKIP $skip
 {SHOWN}"""
     nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name, criteria.spaces)))
     parameters |= {"nodes": nodes, "skip": skip, "limit": limit}
-    return give(list(shown(call, text, parameters)) if nodes else [])
+    return give(list(load_remembered(call, text, parameters)) if nodes else [])
 
 
 @operation(rows="connections")

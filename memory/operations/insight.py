@@ -121,14 +121,14 @@ def statistics(
     )
     conditions = read_conditions(call, StatisticsFilters, filters)
     if conditions or by:
-        found.total, groups = _groups(call, by, zone or call.zone or "Z", conditions)
+        found.total, groups = _count_groups(call, by, zone or call.zone or "Z", conditions)
         found.groups = groups[:limit]
         first = call.state.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
     return Response(found, Given())
 
 
-def _groups(call: Call, by: str | None, zone: str, conditions: Sequence[Condition]) -> tuple[Group, list[Group]]:
+def _count_groups(call: Call, by: str | None, zone: str, conditions: Sequence[Condition]) -> tuple[Group, list[Group]]:
     """Return the total, and the groups: periods newest first, others largest first."""
     is_counted = Predicate(f"m.status IS NOT NULL AND {IS_ADMITTED}", {})
     where, parameters = all_of([is_counted, *(condition.predicate(call) for condition in conditions)])
@@ -148,7 +148,7 @@ def _groups(call: Call, by: str | None, zone: str, conditions: Sequence[Conditio
     for value, count, is_used, is_corrected, is_disputed, status, is_printed in paced(rows):
         name = None if value is None else str(value)
         if value is not None and by in _PERIODS:
-            name = _first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
+            name = _find_first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
         for group in (total, groups.setdefault(name, Group(name))):
             group.learned += count
             group.used += count * is_used
@@ -162,7 +162,7 @@ def _groups(call: Call, by: str | None, zone: str, conditions: Sequence[Conditio
     return total, ordered[::-1] if by in _PERIODS else sorted(ordered, key=lambda group: -group.learned)
 
 
-def _first_day(period: str, time: DateTime) -> str:
+def _find_first_day(period: str, time: DateTime) -> str:
     """Return the date on which the day, week or month of a time begins. Weeks begin on Monday."""
     past = time.day - 1 if period == "month" else (time.days + 3) % 7 if period == "week" else 0
     return str(Date(time.days - past))

@@ -21,7 +21,7 @@ from ..operation_result import OperationResult
 from ..outputs import Remembered
 from ..response import Given, Response
 from ..schema import BOOKKEEPING, IS_MEMORY
-from ..search.remembered import SHOWN, shown
+from ..search.remembered import SHOWN, load_remembered
 from ..search.similar import similar_to
 from ..storing.rejection import KEYS
 from ..upgrading import TOOL, is_upgrade
@@ -90,7 +90,7 @@ _Id = Annotated[str, "The memory's id."]
 @operation()
 def get(call: Call, id: _Id) -> Response[Remembered]:
     """Read one memory of any space or status by its id."""
-    found = list(shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id}))
+    found = list(load_remembered(call, f"{_BY_ID}\n{SHOWN}", {"id": id}))
     if not found:
         raise no_memory(call, id)
     return Response(found[0], Given.of(found))

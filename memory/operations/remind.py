@@ -76,10 +76,10 @@ def briefing(
     if rules:
         from ..recipes.briefing import rules_as_markdown  # loads NumPy
 
-        return _as_briefing(rules_as_markdown(_offer(call, asker, Conversation())))
+        return _respond_with(rules_as_markdown(_start_offer(call, asker, Conversation())))
     if assistant:
         return _preview(call, assistant, budget, asker)
-    conversation = _conversation(call, asker)
+    conversation = _find_conversation(call, asker)
     given = None
     if compacted:
         conversation.compact()
@@ -89,9 +89,9 @@ def briefing(
     is_settled = conversation.is_briefed and not conversation.outbox and _is_up_to_date(call, conversation)
     if not budget or is_settled:
         return Response(Briefing("", []), given)
-    if notice := _postponed(call):
+    if notice := _announce_postponement(call):
         return Response(Briefing(notice, []), given)
-    job = _job(call, None, partial(_for_start, budget=budget), asker)
+    job = _make_job(call, None, partial(_compose_for_start, budget=budget), asker)
     composed = _answer(call, conversation, job, event)
     if compacted and event and conversation.outbox:  # the briefing gets an entry of its own when it is delivered
         _note_compaction(call, job)
@@ -99,7 +99,7 @@ def briefing(
     return Response(Briefing(composed.text, composed.ids), composed.given or given)
 
 
-def _as_briefing(composed: Composed) -> Response[Briefing]:
+def _respond_with(composed: Composed) -> Response[Briefing]:
     return Response(Briefing(composed.text, composed.ids), composed.given)
 
 
@@ -112,13 +112,13 @@ def _preview(call: Call, assistant: str, budget: int, asker: Asker) -> Response[
     if "briefing" not in ASSISTANTS[assistant].features:
         hint = "Its model must call the tool get_briefing. To see that text, name no assistant."
         raise ArgumentError(f"No hook gives {ASSISTANTS[assistant].title} a briefing.", hint=hint)
-    if notice := _postponed(call):
+    if notice := _announce_postponement(call):
         return Response(Briefing(notice, []))
     if "budget" not in call.named and (room_bytes := ASSISTANTS[assistant].hooks.briefing_bytes):
         budget = room_bytes - REQUEST_BYTES
-    offer = _offer(call, asker, Conversation(), assistant=assistant)
+    offer = _start_offer(call, asker, Conversation(), assistant=assistant)
     _brief(offer, budget, asker)
-    return _as_briefing(offer.hand_over())
+    return _respond_with(offer.hand_over())
 
 
 class Reminder(Briefing):
@@ -147,21 +147,23 @@ def remind(
     """Return the memories that fit a user's prompt, or nothing."""
     asker = Asker(**setting)
     prompt = without_private(prompt)
-    conversation = _conversation(call, asker)
+    conversation = _find_conversation(call, asker)
     trigger = Trigger(prompt, command or "", files or [], output or "")
     if trigger.is_tool_call:
-        compose = partial(_for_action, trigger=trigger, worktree=worktree)
+        compose = partial(_compose_for_action, trigger=trigger, worktree=worktree)
     else:
         conversation.prompted = Prompted(call.context.now_ns, call.client or "", asker.current_project or ())
         briefing_bytes = (budget or BRIEFING_BYTES) if brief else 0
-        compose = partial(_for_prompt, prompt=prompt, min_fit=min_fit, briefing_bytes=briefing_bytes, worktree=worktree)
-    job = _job(call, trigger, compose, asker)
+        compose = partial(
+            _compose_for_prompt, prompt=prompt, min_fit=min_fit, briefing_bytes=briefing_bytes, worktree=worktree
+        )
+    job = _make_job(call, trigger, compose, asker)
     if late:
         if asker.session:
             conversation.miss(job)
         return Response(Reminder("", [], 0.0))
     is_new = trigger.is_tool_call or conversation.is_new(hash((asker.space, prompt)), turn, job.time_ns)
-    if notice := _postponed(call):
+    if notice := _announce_postponement(call):
         return Response(Reminder(notice if is_new and not trigger.is_tool_call else "", [], 0.0))
     if not (is_new or conversation.outbox):
         return Response(Reminder("", [], 0.0))
@@ -178,13 +180,13 @@ def deliver(
     **setting: Unpack[Setting],
 ) -> Briefing:
     """Hand the hook the texts that wait for its session, or count them as delivered."""
-    outbox = _outbox(call, _conversation(call, Asker(**setting)))
+    outbox = _open_outbox(call, _find_conversation(call, Asker(**setting)))
     if written:
         outbox.confirm(event)
-    return Briefing(*_joined([] if written or _postponed(call) else outbox.take(event)))
+    return Briefing(*_join_answers([] if written or _announce_postponement(call) else outbox.take(event)))
 
 
-def _outbox(call: Call, conversation: Conversation) -> Outbox:
+def _open_outbox(call: Call, conversation: Conversation) -> Outbox:
     from ..reminding.outbox import Outbox  # loads NumPy
     from ..transfer.instruction_files import stale_lines
 
@@ -196,49 +198,49 @@ def _note_compaction(call: Call, job: Job) -> None:
         call.state.question_log.add(note)
 
 
-def _job(call: Call, trigger: Trigger | None, compose: partial[Composed], asker: Asker) -> Job:
+def _make_job(call: Call, trigger: Trigger | None, compose: partial[Composed], asker: Asker) -> Job:
     call.recorded |= {"event": None, "late": None}
     return Job(trigger, compose, asker, {**call.inputs, **call.recorded}, call.context.now_ns)
 
 
 def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> Composed:
     """Do a job after those that were missed. Without a hook's ``event``, returning a text counts as delivering it."""
-    outbox = _outbox(call, conversation)
+    outbox = _open_outbox(call, conversation)
     outbox.catch_up(job)
     if event:
         if job:
             outbox.prepare(job, event)
         return Composed("", [])
     composed = job.compose(call, conversation, job) if job else Composed("", [])
-    late_text, late_ids = _joined(outbox.take("", len(composed.text.encode())))
+    late_text, late_ids = _join_answers(outbox.take("", len(composed.text.encode())))
     outbox.confirm("")
     conversation.known.update(call.known)
     text = "\n".join(filter(None, (late_text, composed.text)))
     return composed._replace(text=text, ids=late_ids + composed.ids)
 
 
-def _joined(answers: list[Answer]) -> tuple[str, list[str]]:
+def _join_answers(answers: list[Answer]) -> tuple[str, list[str]]:
     return "\n".join(answer.text for answer in answers), [id for answer in answers for id in answer.ids]
 
 
-def _postponed(call: Call) -> str:
+def _announce_postponement(call: Call) -> str:
     """Return the notice that replaces all memories while arrived changes, which may retract any, are being applied."""
     arrivals = call.state.engine.arrivals
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> Composed:
+def _compose_for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> Composed:
     """Return the briefing, or only the corrections if the session has had it."""
-    offer = _offer(call, job.asker, conversation)
+    offer = _start_offer(call, job.asker, conversation)
     if conversation.is_briefed:
         _correct(offer, conversation, budget)
     else:
         _correct(offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
         _brief(offer, budget, job.asker)
-    return _handed_over(offer, conversation, job.asker, is_briefed=True)
+    return _hand_over(offer, conversation, job.asker, is_briefed=True)
 
 
-def _for_prompt(
+def _compose_for_prompt(
     call: Call,
     conversation: Conversation,
     job: Job,
@@ -251,7 +253,7 @@ def _for_prompt(
     from ..packing.offer import TEXT_BYTES_MAX
     from ..recipes.reminder import STORED_BYTES, add_reminders  # loads NumPy
 
-    offer = _offer(call, job.asker, conversation, worktree, prompt)
+    offer = _start_offer(call, job.asker, conversation, worktree, prompt)
     if briefing_bytes and not conversation.is_briefed:
         _correct(offer, conversation, BEFORE_BRIEFING_BYTES)
         _brief(offer, briefing_bytes, job.asker)
@@ -264,20 +266,22 @@ def _for_prompt(
         fit = add_reminders(offer, prompt, min_fit, is_first=not conversation.prompts)
     if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
         conversation.miss(job)
-    handed = _handed_over(offer, conversation, job.asker, is_briefed=bool(briefing_bytes))
+    handed = _hand_over(offer, conversation, job.asker, is_briefed=bool(briefing_bytes))
     conversation.prompts += 1
     return handed._replace(fit=round(fit, 3))
 
 
-def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> Composed:
+def _compose_for_action(
+    call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None
+) -> Composed:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
     at_calls = Conversation(given=conversation.given_at_calls, compacted_ns=conversation.compacted_ns)
-    offer = _offer(call, job.asker, at_calls, worktree)
+    offer = _start_offer(call, job.asker, at_calls, worktree)
     _correct(offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(offer, trigger, conversation.given)
     _brief_on_entering(offer, conversation, job.asker)
-    handed = _handed_over(offer, conversation, job.asker, is_briefed=False)
+    handed = _hand_over(offer, conversation, job.asker, is_briefed=False)
     conversation.given.update(corrected)
     return handed
 
@@ -296,7 +300,7 @@ def _add_for_action(offer: Offer, trigger: Trigger, had: set[str]) -> dict[str, 
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
 
 
-def _conversation(call: Call, asker: Asker) -> Conversation:
+def _find_conversation(call: Call, asker: Asker) -> Conversation:
     """Return what a session was given. A subagent counts as a session of its own."""
     name = asker.session
     if name and (agent := asker.agent):
@@ -351,7 +355,7 @@ def _project_of(asker: Asker) -> str:
     return next(iter(asker.current_project or ()), "")
 
 
-def _offer(
+def _start_offer(
     call: Call,
     asker: Asker,
     conversation: Conversation,
@@ -386,7 +390,7 @@ def _offer(
     return Offer(call, Corpus(call, spaces, CURRENT), workspace, conversation, prompt)
 
 
-def _handed_over(offer: Offer, conversation: Conversation, asker: Asker, is_briefed: bool) -> Composed:
+def _hand_over(offer: Offer, conversation: Conversation, asker: Asker, is_briefed: bool) -> Composed:
     from ..reminding.changes import states_of  # loads NumPy
 
     if (call := offer.call).session:

@@ -23,7 +23,7 @@ from ..model.status import status_then
 from ..model.visibility import are_admitted
 from ..outputs import Found, Section
 from ..provenance.derivation import read
-from ..ranking.hits import whole
+from ..ranking.hits import load_whole_memories
 from ..ranking.later import marked_if_outdated
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus
@@ -205,7 +205,7 @@ class Lists:
         is_admitted = are_admitted(view, slots)
         places, slots = places.compress(is_admitted).tolist(), slots.compress(is_admitted)
         rows, nodes = list(read(call, slots, *_READ)), view.ids(Element.NODE, slots).tolist()
-        memories = whole(call, [(slot, -1) for slot in slots.tolist()], 0.0)
+        memories = load_whole_memories(call, [(slot, -1) for slot in slots.tolist()], 0.0)
         if id.is_whole and len(memories) > 1:
             memories = marked_if_outdated(call, Corpus(call, memories[0].space, CURRENT), memories)
         origins = list(read(call, originals, "heading", "project"))

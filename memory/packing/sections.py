@@ -21,7 +21,7 @@ from ..call import Call
 from ..model.access import Audience
 from ..model.headings import SEPARATOR
 from ..outputs import Found, Section, SectionItem
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.question import QUESTION_MAX, written
 from ..ranking.top import Hit
 from ..schema import CURRENT
@@ -324,7 +324,7 @@ class Sections:
         entries = [part.entries[place] for place in places]
         hits = [Hit(entry.slot, -1, Passage(entry.id, entry.text, [])) for entry in entries]
         items: dict[int, Found] = {}
-        for place, entry, memory in zip(places, entries, shown(self._call, 0.0, hits), strict=True):
+        for place, entry, memory in zip(places, entries, load_results(self._call, 0.0, hits), strict=True):
             memory = replace(part.matches.get(place, memory), content=entry.text, heading=SEPARATOR.join(entry.path))
             items[place - part.span.start + 1] = memory
         return Excerpt(SEPARATOR.join(part.path), items, len(part.span), list(part.matches.values()))

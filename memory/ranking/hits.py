@@ -40,14 +40,14 @@ _PINNED: Final = f"""\
 MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES} RETURN {HIT}"""
 
 
-def pinned(call: Call, spaces: list[str], names: set[Hashable] | None) -> list[Found]:
+def load_pinned_memories(call: Call, spaces: list[str], names: set[Hashable] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those that apply in a place with these names."""
     gate = Gate(call, Audience.LOOKUP)
     rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces)
     places = places_of(call, rows)
     if names is not None:
         places = (place for place in places if applies(reach_at(call.context.view, place[0]), names))
-    return whole(call, [place for place in places if gate.admits_one(place[0])], why="pinned")
+    return load_whole_memories(call, [place for place in places if gate.admits_one(place[0])], why="pinned")
 
 
 def places_of(call: Call, rows: Iterable[Sequence[Any]]) -> Iterator[tuple[int, int]]:
@@ -56,17 +56,17 @@ def places_of(call: Call, rows: Iterable[Sequence[Any]]) -> Iterator[tuple[int, 
     return ((slot_of(node), -1 if session is None else slot_of(session)) for node, session in rows)
 
 
-def whole(call: Call, places: Iterable[tuple[int, int]], fit: float = 1.0, why: str = "") -> list[Found]:
+def load_whole_memories(call: Call, places: Iterable[tuple[int, int]], fit: float = 1.0, why: str = "") -> list[Found]:
     """Read whole memories, given the slots of each and of its session."""
 
     def passage(slot: int) -> Passage:
         id, content = (str(call.context.view.item(Element.NODE, slot, key)) for key in ("id", "content"))
         return Passage(id, content, [])
 
-    return shown(call, fit, [Hit(slot, session, passage(slot), why=why) for slot, session in places])
+    return load_results(call, fit, [Hit(slot, session, passage(slot), why=why) for slot, session in places])
 
 
-def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+def load_results(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     """Return a result for each hit, with the stored properties of its memory and the ``fit`` of the search."""
     if not hits:
         return []
@@ -76,7 +76,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
     known = cache.table(view, call.zone, repetitions_stamp(view))
     if unknown := [hit for hit in hits if (hit.slot, hit.session) not in known]:
-        known.update(_stored(call, unknown))
+        known.update(_read_stored_fields(call, unknown))
     known_slots(call).update({hit.passage.id: hit.slot for hit in hits})
     # To a model, the path under another home would look like another project.
     renames_folders = call.is_by_model and call.context.caller.is_local and REACH in view.property_keys()
@@ -99,9 +99,9 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             followed_by=hit.followed_by,
             ended_on=hit.ended_on,
             match=round(hit.match * 1_000) / 1_000,
-            in_reply_to=hit.in_reply_to and _quote(hit.in_reply_to),
-            reply=hit.reply and _quote(hit.reply),
-            follow_up=hit.follow_up and _quote(hit.follow_up),
+            in_reply_to=hit.in_reply_to and _make_quote(hit.in_reply_to),
+            reply=hit.reply and _make_quote(hit.reply),
+            follow_up=hit.follow_up and _make_quote(hit.follow_up),
         )
         if hit.times > 1:
             result.times = hit.times
@@ -117,7 +117,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     return found
 
 
-def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
+def _read_stored_fields(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
     """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
     view = call.context.view
     last_stated = last_statements(view)
@@ -130,7 +130,9 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
         values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
         values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
-        values[LATER_DELETED] = _day_if_last(values[LATER_DELETED], (values["at"], values.pop("checked_at")), call.zone)
+        values[LATER_DELETED] = _format_day_unless_renewed(
+            values[LATER_DELETED], (values["at"], values.pop("checked_at")), call.zone
+        )
         values["status"] = values["status"] or "active"
         values["trust"] = values["trust"] or 3
         values["metadata"] = fields_of(values["metadata"])
@@ -142,7 +144,7 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
         yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
 
 
-def _day_if_last(time: object, renewals: Iterable[object], zone: str | None) -> str | None:
+def _format_day_unless_renewed(time: object, renewals: Iterable[object], zone: str | None) -> str | None:
     """Return the day of a time, unless the memory was stated, edited or confirmed after it."""
     if not isinstance(time, DateTime):
         return None
@@ -150,5 +152,5 @@ def _day_if_last(time: object, renewals: Iterable[object], zone: str | None) -> 
     return None if is_settled else str(local(time, zone))[:10]
 
 
-def _quote(passage: Passage) -> Quote:
+def _make_quote(passage: Passage) -> Quote:
     return Quote(passage.id, passage.text, list(passage.offsets))

@@ -1,8 +1,8 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
-A score is a weighted sum of named arrays, which ``Ranking._scores`` computes and docs/architecture/recall.md describes.
-They cover all matches in a small corpus, and in a large one those that the indexes select. Texts are read only for
-passages that can still be among the best, and only the results are explained.
+A score is a weighted sum of named arrays. ``Ranking._compute_scores`` computes them, and docs/architecture/recall.md
+describes them. They cover all matches in a small corpus, and in a large one those that the indexes select. Texts are
+read only for passages that can still be among the best, and only the results are explained.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ class Ranked(Struct, frozen=True):
     hits: list[Hit]
 
 
-class _Search(Struct):
+class _Candidates(Struct):
     """The passages that lead by their words, those that may be results, and their ranking."""
 
     scorer: Scorer
@@ -200,10 +200,10 @@ class Ranking:
         """
         k = min(k, self._corpus.index.size)
         try:
-            search = self._linked_search(k, filters, narrowing)
+            search = self._search_with_links(k, filters, narrowing)
         except NoMemory:
             return self.best(k, [*filters, partial(are_memories, self._corpus)], narrowing, with_lapsed=with_lapsed)
-        hits = search.hits[: self._most(k)]
+        hits = search.hits[: self._count_needed_hits(k)]
         if self._corpus.may_lapse:
             lapsed = self._have_lapsed(np.array(search.rows[: len(hits)] + self._links.rows(), np.int64)).tolist()
             if any(lapsed) and not with_lapsed:
@@ -250,10 +250,10 @@ class Ranking:
     def _count_like(self, filters: list[Filter], hit: Hit) -> int:
         """Count the memories that have the date, the speaker and the searched words of a hit."""
         is_by_date = self.asked.is_about_date or hit.place < 0
-        rows = self.calendar.within(self.asked.dates) if is_by_date else self._rows_like(hit)
+        rows = self.calendar.within(self.asked.dates) if is_by_date else self._find_rows_like(hit)
         return len(distinct(self._corpus.version.slots.take(passing(rows, filters))))
 
-    def _rows_like(self, hit: Hit) -> IntArray:
+    def _find_rows_like(self, hit: Hit) -> IntArray:
         corpus = self._corpus
         words = self._latest.words
         terms = (term for term in (*self._scored, *self._others) if term.name in words.holds)
@@ -264,11 +264,11 @@ class Ranking:
         rows = corpus.index.among(rows.compress(corpus.group_of(rows) == corpus.group_of(row)))
         return rows.compress(self.are_of_date(rows) == self.are_of_date(row))
 
-    def _most(self, k: int) -> int:
+    def _count_needed_hits(self, k: int) -> int:
         """Return the most hits that ``k`` results can need, since the two sides of a turn make one."""
         return 2 * k if self._turns else k
 
-    def _linked_search(self, k: int, filters: list[Filter], narrowing: Sequence[Filter]) -> _Search:
+    def _search_with_links(self, k: int, filters: list[Filter], narrowing: Sequence[Filter]) -> _Candidates:
         """Search, follow links from the best hits, and rank those again together with what they lead to."""
         links = self._links
         links.paths = {}
@@ -279,29 +279,38 @@ class Ranking:
         if links.has_graph or starts.lacks_words:
             links.follow(best, starts.allowed, filters)
         if len(reached := passing(np.array(sorted(links.paths), np.int64), list(narrowing))):
-            search.allowed = self._mask(search.rows, reached)
+            search.allowed = self._make_mask(search.rows, reached)
             self._rank(k, search)
         if self._lap:
             self._lap("FollowLinks", len(reached))
         return search
 
-    def _search(self, k: int, filters: list[Filter], lap: Lap | None) -> _Search:
+    def _search(self, k: int, filters: list[Filter], lap: Lap | None) -> _Candidates:
         """Rank the passages that match in any way and pass the filters."""
         corpus = self._corpus
         scorer = corpus.reader.scorer(corpus.index, [*self._scored, *self._others])
-        text_filters = _measured(filters, "SearchPassages", lap)
+        text_filters = _measure_filters(filters, "SearchPassages", lap)
         further = [self._exact, self._links.about_subjects()]
-        leading, chosen = preselected(scorer, self._most(k), text_filters, self._named(), self._bonus, corpus.is_small)
+        leading, chosen = preselected(
+            scorer,
+            self._count_needed_hits(k),
+            text_filters,
+            self._find_named_rows(),
+            self._compute_bonus,
+            corpus.is_small,
+        )
         if self.cites:
             self._citations = Citations(corpus, leading, self._have_lapsed)
             further.append(self._citations.rows)
         if filters and any(map(len, further)):
-            further = [passing(self._mask(*further).nonzero()[0], text_filters)]
-        search = _Search(scorer, self._mask(leading), self._mask(chosen, *further))
+            further = [passing(self._make_mask(*further).nonzero()[0], text_filters)]
+        search = _Candidates(scorer, self._make_mask(leading), self._make_mask(chosen, *further))
         if lap:
             lap("SearchPassages", int(search.allowed.sum()))
         if self.meaning is not None:
-            nearest = self.meaning.nearest(2 * self._most(k), _measured(filters, "SearchVectors", lap))
+            nearest = self.meaning.nearest(
+                2 * self._count_needed_hits(k), _measure_filters(filters, "SearchVectors", lap)
+            )
             if lap:
                 lap("SearchVectors", len(nearest))
             nearest_scores = self.meaning.admit(search.allowed, nearest)
@@ -313,7 +322,7 @@ class Ranking:
             lap("RankPassages", len(search.hits))
         return search
 
-    def _named(self) -> Iterator[IntArray]:
+    def _find_named_rows(self) -> Iterator[IntArray]:
         """Yield the passages that count without a word."""
         corpus = self._corpus
         asked = self.asked
@@ -322,24 +331,24 @@ class Ranking:
         if asked.speaker is not None:
             yield corpus.rows_in(corpus.said_by(asked.speaker))
 
-    def _rank(self, k: int, search: _Search) -> None:
+    def _rank(self, k: int, search: _Candidates) -> None:
         """Score the allowed passages and those that their scores depend on, and choose the best."""
-        related = self._mask(self._links.rows(), self._citations.rows if self._citations else [])
-        words = self._words(search.scorer, (search.leading | search.allowed | related).nonzero()[0])
-        self._latest = self._scores(words, search.leading.take(words.rows), search.allowed.take(words.rows))
+        related = self._make_mask(self._links.rows(), self._citations.rows if self._citations else [])
+        words = self._score_words(search.scorer, (search.leading | search.allowed | related).nonzero()[0])
+        self._latest = self._compute_scores(words, search.leading.take(words.rows), search.allowed.take(words.rows))
         search.hits = best_memories(self._corpus, k, self._latest)
         search.rows = [words.rows.item(hit.place) for hit in search.hits]
         search.lacks_words = any(held.item(hit.place) < 1 for hit in search.hits[:1] for held in words.holds.values())
         search.fit = max(search.fit, largest(self._latest.matches))
 
-    def _mask(self, *rows: IntArray | list[int]) -> BoolArray:
+    def _make_mask(self, *rows: IntArray | list[int]) -> BoolArray:
         """Return a mask over the index of the rows in some arrays."""
         mask = np.zeros(self._corpus.version.count, np.bool_)
         for some in filter(len, rows):
             mask[some] = True
         return mask
 
-    def _words(self, scorer: Scorer, rows: IntArray) -> Words:
+    def _score_words(self, scorer: Scorer, rows: IntArray) -> Words:
         """Score the searched terms in ascending rows. Those that the selection has not summed are looked up."""
         near = scorer.narrowed(rows)
         words = Words(rows, near.around(rows), np.zeros(len(rows)), {})
@@ -356,17 +365,17 @@ class Ranking:
             words.holds.update(zip([term.name for term in terms], ((scores > 0) * shares).max(axis=1), strict=True))
         return words
 
-    def _scores(self, words: Words, leading: BoolArray, allowed: BoolArray) -> Scores:
+    def _compute_scores(self, words: Words, leading: BoolArray, allowed: BoolArray) -> Scores:
         """Compute all components. They are relative to the ``leading`` rows, which no filter affects."""
         corpus = self._corpus
         asked = self.asked
         rows = words.rows
         holds = dict(words.holds)
         cache = self._call.state.cache(_ConstantSignals)
-        constant = corpus.taken(cache, rows, self._constant_signals, self._call.now.days)
+        constant = corpus.taken(cache, rows, self._read_constant_signals, self._call.now.days)
         further = sum(holds.pop(term.name) * corpus.rarity(term.documents) for term in self._others)
 
-        parts = self._plain_parts(rows)
+        parts = self._compute_plain_parts(rows)
         text = np.minimum(1.0, words.text / (largest(words.text * leading) or 1.0))
         parts["text"] = text
         topical = text
@@ -384,7 +393,7 @@ class Ranking:
         if not asked.dates:
             parts["faded"] = constant["faded"]
         if len(self._exact):
-            rarity = self._rarity()
+            rarity = self._weigh_terms()
             own = set(tokens(" ".join(self._identifiers)))
             # In Chinese, a number is part of a longer token, but a term of its own.
             share = sum(rarity[term] for term, token in asked.words.items() if token in own or term in own)
@@ -394,7 +403,7 @@ class Ranking:
             parts["meaning"][allowed] = self.meaning.scores(rows.compress(allowed))
         parts |= self._links.parts(rows, holds)
 
-        matches = self._matches(rows, holds, further, parts) * allowed
+        matches = self._compute_matches(rows, holds, further, parts) * allowed
         scores = Scores(words, parts, WEIGHTS, allowed, constant["session"], matches)
         if asked.dates or self.meaning:
             self._weigh_by_coverage(scores, holds, further)
@@ -403,12 +412,12 @@ class Ranking:
             scores.eligible = allowed & (does_match | (parts["captured"] == 0))
         return scores
 
-    def _bonus(self, rows: IntArray) -> FloatArray | float:
+    def _compute_bonus(self, rows: IntArray) -> FloatArray | float:
         """Return what the plain components add, in units of ``text``, which also tends to raise ``session``."""
         unit = WEIGHTS["text"] + WEIGHTS["session"] / 2
-        return sum(part * (WEIGHTS[name] / unit) for name, part in self._plain_parts(rows).items())
+        return sum(part * (WEIGHTS[name] / unit) for name, part in self._compute_plain_parts(rows).items())
 
-    def _plain_parts(self, rows: IntArray) -> dict[str, Any]:
+    def _compute_plain_parts(self, rows: IntArray) -> dict[str, Any]:
         """Return the components that depend on neither words nor other rows."""
         corpus = self._corpus
         asked = self.asked
@@ -427,20 +436,22 @@ class Ranking:
             parts["project"] = corpus.in_projects(rows, self._projects) + EVERYWHERE * corpus.in_projects(rows, [None])
         return parts
 
-    def _constant_signals(self, rows: IntArray) -> NDArray[Any]:
+    def _read_constant_signals(self, rows: IntArray) -> NDArray[Any]:
         corpus = self._corpus
         signals = np.empty(len(rows), _CONSTANT)
         signals["session"] = sessions_of(corpus, rows)
         signals["faded"] = 1 - strengths(corpus.view, corpus.version.slots.take(rows), self._call.now.days)
         return signals
 
-    def _rarity(self) -> dict[str, float]:
+    def _weigh_terms(self) -> dict[str, float]:
         """Return how much each term tells about the topic."""
         rarity = self._links.rarity
         asked = self.asked
         return rarity if asked.is_about_date else rarity | dict.fromkeys(asked.date_terms & rarity.keys(), 0.0)
 
-    def _matches(self, rows: IntArray, holds: dict[str, FloatArray], further: Any, parts: dict[str, Any]) -> FloatArray:
+    def _compute_matches(
+        self, rows: IntArray, holds: dict[str, FloatArray], further: Any, parts: dict[str, Any]
+    ) -> FloatArray:
         """Return the ``fit`` of each passage alone. ``further`` sums the rarities of the other words in it."""
         if self.asked.is_about_date:
             has_words = reduce(np.minimum, (holds.get(term.name, 0.0) for term in self.terms), bool(self.terms)) == 1
@@ -463,7 +474,7 @@ class Ranking:
         asked = self.asked
         parts = scores.parts
         allowed = scores.eligible
-        rarity = self._rarity()
+        rarity = self._weigh_terms()
         covered: Any = sum(rarity[term] * shares for term, shares in holds.items()) * allowed
         if asked.dates and not asked.is_about_date and asked.speaker is None:
             if covered.any():
@@ -490,11 +501,11 @@ class Ranking:
         """Complete the ``why`` of results that come from the latest search."""
         explained: list[Hit] = []
         for hit in checked(hits):
-            reasons = filter(None, (hit.why, self._why(hit) if hit.place >= 0 else "", *hit.notes))
+            reasons = filter(None, (hit.why, self._explain(hit) if hit.place >= 0 else "", *hit.notes))
             explained.append(replace(hit, why="; ".join(reasons), notes=(), place=-1, shown=-1))
         return explained
 
-    def _why(self, hit: Hit) -> str:
+    def _explain(self, hit: Hit) -> str:
         rows = self._latest.words.rows
         holds = self._latest.words.holds
         weights = self._latest.weights
@@ -517,7 +528,7 @@ class Ranking:
         return reason or (NEAR_IN_MEANING if self.meaning else "")
 
 
-def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:
+def _measure_filters(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:
     """Under PROFILE, make filters report their time apart from that of the ``search`` that calls them."""
     if lap is None:
         return filters

@@ -26,7 +26,7 @@ from ..packing.packer import Packer
 from ..packing.parts import LINE_BYTES_MAX, Drafts, in_turns, lines_of
 from ..packing.recipe import Recipe, Step, at_most, leaving, share, share_of_rest
 from ..packing.sections import Budget, Sections
-from ..ranking.hits import pinned, shown
+from ..ranking.hits import load_pinned_memories, load_results
 from ..ranking.listing import listed_types
 from ..ranking.missing import Missing
 from ..ranking.searching import Recalled, run_search
@@ -97,7 +97,9 @@ def context_of(call: Call, request: ContextRequest) -> Response[Context]:
     # A pinned memory comes whole, and keeps what its match has found out about it.
     always = [
         replace(matched.get(memory.id, memory), content=memory.content, passage=[])
-        for memory in pinned(call, criteria.spaces, None if here is None else names_at(call, here, request.branch))
+        for memory in load_pinned_memories(
+            call, criteria.spaces, None if here is None else names_at(call, here, request.branch)
+        )
     ]
     fit = matches[0].fit if matches else 0.0
     if not (matches or always or request.wants_newest):
@@ -107,9 +109,9 @@ def context_of(call: Call, request: ContextRequest) -> Response[Context]:
     if request.words_max < _HEADING_WORDS_MIN:
         heading = SHORT_HEADING
     corrector = Corrector(call, request.task, here, metadata=criteria.metadata)
-    packer = Packer(Footer(corrector, Form(call.is_by_model, here or ())), _words)
+    packer = Packer(Footer(corrector, Form(call.is_by_model, here or ())), _count_words)
     packer.want("matches", list({memory.id: memory for memory in (*matches, *always)}.values()))
-    turns = _turns(call, criteria, criteria.spaces, CURRENT if _takes_threads(criteria) else ())
+    turns = _select_turns(call, criteria, criteria.spaces, CURRENT if _takes_threads(criteria) else ())
     drafts = Drafts(call, [*matches, *always])
     best_bytes_max = max(LINE_BYTES_MAX, request.words_max * _WORD_BYTES_MAX // 3)
     lines = [drafts.draft(best, best_bytes_max) for best in matches[:1]]
@@ -160,14 +162,14 @@ def _search(call: Call, request: ContextRequest) -> tuple[Recalled, list[Found]]
         current_project=request.current_project,
     )
     lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = _listed(call, request.task, search) or run_search(call, search, FOR_CONTEXT, lap)
-    found = shown(call, recalled.fit, recalled.hits) if recalled.fit >= search.fit_min else []
+    recalled = _list_if_asked(call, request.task, search) or run_search(call, search, FOR_CONTEXT, lap)
+    found = load_results(call, recalled.fit, recalled.hits) if recalled.fit >= search.fit_min else []
     if lap:
         lap("ReadMemories", len(found))
     return recalled, found
 
 
-def _listed(call: Call, task: str, search: SearchRequest) -> Recalled | None:
+def _list_if_asked(call: Call, task: str, search: SearchRequest) -> Recalled | None:
     """List the memories for "What do you know about me?" and "List all decisions", but not for "I know"."""
     types = listed_types(task)
     if types is None or not (types or task.rstrip().endswith(QUESTION_MARKS)):
@@ -217,7 +219,7 @@ class _Read(Struct, dict=True, kw_only=True):
         if self.is_item_best:
             return []
         footer = Footer(self.packer.footer.corrector, self.packer.footer.form)
-        trial = replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False, missing=None)
+        trial = replace(self, packer=Packer(footer, _count_words), sections=None, wants_newest=False, missing=None)
         CONTEXT.run(trial)
         return [line for line in self.singles if trial.packer.has_line_of(line.memory.id)]
 
@@ -235,7 +237,7 @@ class _Read(Struct, dict=True, kw_only=True):
         return list(in_turns(thread.parts() for thread in self.finder.matching(self.task, UNPREPARED).clear))
 
     def later_words(self, until: float) -> None:
-        for line in self._later_lines(self.packer.has_line_of):
+        for line in self._make_later_lines(self.packer.has_line_of):
             self.packer.add(self.heading, [line], until)
 
     @cached_property
@@ -247,10 +249,10 @@ class _Read(Struct, dict=True, kw_only=True):
         """What the later words on the leading matches need, before those matches are added."""
         if not self.lines:
             return 0
-        lines = self._later_lines({line.memory.id for line in self.lines[:_LEADING]}.__contains__)
+        lines = self._make_later_lines({line.memory.id for line in self.lines[:_LEADING]}.__contains__)
         return min(_LATER_WORDS, self.packer.size_with(self.heading, lines) - self.packer.size)
 
-    def _later_lines(self, is_quoted: Callable[[str], bool]) -> list[Line]:
+    def _make_later_lines(self, is_quoted: Callable[[str], bool]) -> list[Line]:
         """Return the lines of later words. Part of a long prompt displaces a match, so it must tell of a change."""
         repeated = {line.memory.content for line in self.matches if line.memory.times > 1}  # these have their number
         chosen = self._later.chosen(lambda hit: is_quoted(hit.passage.id) or hit.passage.text in repeated)
@@ -273,7 +275,7 @@ class _Read(Struct, dict=True, kw_only=True):
         """Add the lines that fit. Each test costs less than the next, and reading a line's turn costs the most."""
         packer = self.packer
         for draft in lines:
-            may_fit = packer.size + _words(draft.text) < until or packer.has_given(draft.memory)
+            may_fit = packer.size + _count_words(draft.text) < until or packer.has_given(draft.memory)
             if may_fit and packer.size_with(self.heading, [line := self.drafts.completed(draft)]) <= until:
                 if part := self.lists.around(self.finder.part_for(line, self.task)):
                     packer.add(self.heading, part, until)
@@ -295,12 +297,12 @@ class _Read(Struct, dict=True, kw_only=True):
         return self.sections is not None and self.matches[0].memory.id in self._item_ids
 
     def room_for_best_item(self) -> int:
-        return _words(self.matches[0].text) + _SECTION_WORDS if self.is_item_best else 0
+        return _count_words(self.matches[0].text) + _SECTION_WORDS if self.is_item_best else 0
 
     @cached_property
     def excerpts(self) -> list[Excerpt]:
         """The sections that fit the words that are left."""
-        budget = Budget(self.budget - self.packer.size, lambda text: _words(text) + 1, _SECTION_WORDS)
+        budget = Budget(self.budget - self.packer.size, lambda text: _count_words(text) + 1, _SECTION_WORDS)
         while self.sections and budget.total > 0:
             excerpts = self.sections.of([line.memory for line in self.matches], budget, keeps_matches=False)
             excess = self.packer.size_with(self.heading, excerpts) - self.budget  # days and marks are not in the budget
@@ -330,7 +332,7 @@ class _Read(Struct, dict=True, kw_only=True):
     @cached_property
     def room_for_notice(self) -> int:
         """The words that are kept for ``notice``. None are if the matches will fit, even with their days and turns."""
-        sizes = accumulate(_words(line.text) + _WORDS_USUAL // 2 for line in self.matches)
+        sizes = accumulate(_count_words(line.text) + _WORDS_USUAL // 2 for line in self.matches)
         may_be_cut = self.missing is not None and any(size >= self.budget / 2 for size in sizes)
         return _NOTICE_WORDS if may_be_cut and self.budget >= _HEADING_WORDS_MIN else 0
 
@@ -355,14 +357,16 @@ class _Read(Struct, dict=True, kw_only=True):
         if not (count := self._count_missing()):
             return
         self.missing_count = count
-        advice = RECALL_THEM if self.call.is_by_model else f"words={self._budget_for(count)} gives all"
+        advice = RECALL_THEM if self.call.is_by_model else f"words={self._estimate_budget(count)} gives all"
         for line in missing_line(count, advice), missing_line(count):
             if self.packer.add_own_line(line, until):
                 break
 
-    def _budget_for(self, count: int) -> int:
+    def _estimate_budget(self, count: int) -> int:
         """Return a budget with room for further matches like the leading ones, beside the shares of other steps."""
-        line = max(_WORDS_USUAL, fmean(_words(line.text) for line in self.matches[:_WORDS_USUAL]) + _WORDS_USUAL / 2)
+        line = max(
+            _WORDS_USUAL, fmean(_count_words(line.text) for line in self.matches[:_WORDS_USUAL]) + _WORDS_USUAL / 2
+        )
         return 100 * ceil(1.5 * (self.budget + count * line) / 100)
 
     # --- the end of the conversation
@@ -371,12 +375,12 @@ class _Read(Struct, dict=True, kw_only=True):
         """Add the newest turns of one space, except for the messages that are among the matches."""
         call = self.call
         packer = self.packer
-        if (space := _own_space(call, self.criteria)) is None:
+        if (space := _find_own_space(call, self.criteria)) is None:
             return
         statuses = [status for status in self.criteria.statuses or CURRENT if status in CURRENT]
         start = packer.size
-        for messages in newest_turns(_turns(call, self.criteria, [space], statuses), space):
-            part = [_brief(line) for line in lines_of(call, messages) if not packer.has_given(line.memory)]
+        for messages in newest_turns(_select_turns(call, self.criteria, [space], statuses), space):
+            part = [_shorten_message(line) for line in lines_of(call, messages) if not packer.has_given(line.memory)]
             if packer.size_with(_RECENT_HEADING, part) > until:
                 if packer.size == start:
                     packer.add(_RECENT_HEADING, packer.fitted(_RECENT_HEADING, part, until), until)
@@ -384,7 +388,7 @@ class _Read(Struct, dict=True, kw_only=True):
             packer.add(_RECENT_HEADING, part, until)
 
 
-def _lines(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float], None]:
+def _add_chosen(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float], None]:
     return lambda read, until: read.add(chosen(read), until)
 
 
@@ -397,9 +401,9 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
     # It is cut if need be, so that a small budget still gets the answer.
     Step("best match", lambda read, until: read.add_best(read.lines, until)),
     # The user wants these known whatever the task is.
-    Step("pinned", _lines(lambda read: read.pins), leaving(_Read.room_for_best_item)),
+    Step("pinned", _add_chosen(lambda read: read.pins), leaving(_Read.room_for_best_item)),
     # Before the threads, which would otherwise use up the room for a question of fact.
-    Step("leading matches", _lines(lambda read: read.lines[:_LEADING]), share_of_rest(0.5), _LEAVING_LATER_WORDS),
+    Step("leading matches", _add_chosen(lambda read: read.lines[:_LEADING]), share_of_rest(0.5), _LEAVING_LATER_WORDS),
     # A new problem resembles the start of an old thread, but its decision is at the end. Without threads, one decision
     # in 13 is lost. With twice this share, BEAM's evidence falls by two points.
     Step("threads", _Read.clear_threads, share(0.25), _LEAVING_LATER_WORDS, when=_HAS_LINES),
@@ -407,12 +411,12 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
     Step("short turns", _Read.short_turns, share(0.15), _LEAVING_LATER_WORDS, when=_HAS_LINES),
     # What the user said later may overrule a quoted turn, in words that do not match the task.
     Step("later words", _Read.later_words, at_most(_LATER_WORDS), _LEAVING_NOTICE, when=_HAS_LINES),
-    Step("other matches", _lines(lambda read: read.lines), _LEAVING_NOTICE),
+    Step("other matches", _add_chosen(lambda read: read.lines), _LEAVING_NOTICE),
     # A long list must not push out a memory that answers almost as well as its item.
-    Step("close matches", _lines(lambda read: read.close_singles), share_of_rest(1 / 3), when=_IS_ITEM_BEST),
+    Step("close matches", _add_chosen(lambda read: read.close_singles), share_of_rest(1 / 3), when=_IS_ITEM_BEST),
     # One item of a list would pass for all of it.
     Step("sections", lambda read, until: read.packer.add(read.heading, read.excerpts, until), when=_Read.has_sections),
-    Step("matches beside sections", _lines(lambda read: read.singles), _LEAVING_NOTICE, when=_Read.has_sections),
+    Step("matches beside sections", _add_chosen(lambda read: read.singles), _LEAVING_NOTICE, when=_Read.has_sections),
     # Where its section does not fit, a bare match is better than none.
     Step("bare items", _Read.bare_items, when=_Read.lacks_best_section),
     # A complete text needs no room for a notice.
@@ -429,13 +433,13 @@ def _is_fair(best: Found) -> bool:
     return best.fit >= _FIT_MIN or bool(best.parts.get("speaker") and best.parts.get("text"))
 
 
-def _brief(line: Line) -> Line:
+def _shorten_message(line: Line) -> Line:
     """Shorten a message, so that one long reply does not push out what the user said before."""
     is_reply = line.memory.source == "llm_inference"
     return replace(line, text=shortened(line.text, PASSAGE_CHARACTERS if is_reply else LINE_BYTES_MAX))
 
 
-def _own_space(call: Call, criteria: Criteria) -> str | None:
+def _find_own_space(call: Call, criteria: Criteria) -> str | None:
     """Return the user's own among the searched spaces: the only one, the one in ``space``, or the caller's home."""
     spaces = criteria.spaces
     rights = call.context.caller.spaces
@@ -445,7 +449,7 @@ def _own_space(call: Call, criteria: Criteria) -> str | None:
     return own if own in spaces else None
 
 
-def _turns(call: Call, criteria: Criteria, spaces: list[str], statuses: Sequence[str]) -> Turns:
+def _select_turns(call: Call, criteria: Criteria, spaces: list[str], statuses: Sequence[str]) -> Turns:
     """Return the turns of some spaces whose messages have these statuses, and satisfy the conditions."""
     corpus = Corpus(call, spaces, statuses)
     return Turns(call, corpus, criteria.masks(corpus))
@@ -456,5 +460,5 @@ def _takes_threads(criteria: Criteria) -> bool:
     return not criteria.statuses and all(condition.keeps_threads for condition in criteria.conditions)
 
 
-def _words(text: str) -> int:
+def _count_words(text: str) -> int:
     return max(len(text.split()), len(text.encode()) // _WORD_BYTES_MAX)

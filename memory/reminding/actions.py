@@ -27,7 +27,7 @@ from ..model.status import has_status
 from ..outputs import Found
 from ..packing.offer import Offer, Reason
 from ..ranking.cues import cues_of
-from ..ranking.hits import HIT, places_of, whole
+from ..ranking.hits import HIT, load_whole_memories, places_of
 from ..ranking.later import overruling
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
@@ -132,7 +132,7 @@ def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: i
         approved = [row[5] for row in call.rows(statement, nodes=found.tolist())]
         return is_in(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
 
-    rules = whole(call, places_of(call, chosen))
+    rules = load_whole_memories(call, places_of(call, chosen))
     later = later_words(call, corpus, rules, may_stand)
     following = {word.id for words in later.values() for word in words}
     rules_bytes = min(offer.size + RULES_BYTES, until_bytes)
@@ -151,7 +151,9 @@ def later_words(call: Call, corpus: Corpus, rules: Sequence[Found], may_stand: F
         return {}
     later: dict[str, list[Found]] = {}
     for id, slots in overruling(call, corpus, [rule.id for rule in rules], may_stand, is_directive).items():
-        later[id] = whole(call, zip(slots, corpus.messages_in(np.array(slots)).sessions.tolist(), strict=True))
+        later[id] = load_whole_memories(
+            call, zip(slots, corpus.messages_in(np.array(slots)).sessions.tolist(), strict=True)
+        )
     return later
 
 

@@ -32,7 +32,7 @@ from ..outputs import Found
 from ..packing.offer import Offer, Reason, masked, shown
 from ..provenance.derivation import read, slots_of
 from ..provenance.stale_index import StaleIndex
-from ..ranking.hits import whole
+from ..ranking.hits import load_whole_memories
 from ..schema import CURRENT
 from ..selecting.corpus import sessions_of
 from ..selecting.gate import Gate
@@ -170,4 +170,4 @@ class Corrections:
             return None
         if id not in self._known and not self._workspace.offers(self._corpus, rows).all():
             return None
-        return whole(self._call, [(slot, sessions_of(self._corpus, rows).item(0))])[0]
+        return load_whole_memories(self._call, [(slot, sessions_of(self._corpus, rows).item(0))])[0]

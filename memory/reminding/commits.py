@@ -17,7 +17,7 @@ from memoradb.core.columns import IntArray
 
 from ..packing.offer import Offer
 from ..packing.parts import lines_of
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.top import Hit
 from ..search.branches import Branch
 from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, by_meaning
@@ -73,7 +73,7 @@ class Commits(Singles):
         for number in numbers:
             if passage := self.corpus.passage(self.first_rows.item(number)):
                 hits.append(Hit(self.slots.item(number), -1, passage))
-        return [_with_marks(line) for line in lines_of(self.call, shown(self.call, 1.0, hits), WHOLE_BYTES_MAX)]
+        return [_with_marks(line) for line in lines_of(self.call, load_results(self.call, 1.0, hits), WHOLE_BYTES_MAX)]
 
 
 def _with_marks(line: Line) -> Line:

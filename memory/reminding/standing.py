@@ -27,7 +27,7 @@ from ..outputs import Found
 from ..packing.offer import Offer
 from ..provenance.derivation import slots_of
 from ..ranking.fading import FADED, strengths
-from ..ranking.hits import whole
+from ..ranking.hits import load_whole_memories
 from ..ranking.later import marked_if_outdated, outdated
 from ..ranking.times import Calendar
 from ..schema import MEDIUM
@@ -323,7 +323,7 @@ class Standing:
     def _read(self, places: IntArray) -> dict[int, Found]:
         places = places.compress(are_memories(self._corpus, self._rows.take(places)))
         slots, sessions = self._slots.take(places), sessions_of(self._corpus, self._rows.take(places))
-        memories = whole(self._call, zip(slots.tolist(), sessions.tolist(), strict=True))
+        memories = load_whole_memories(self._call, zip(slots.tolist(), sessions.tolist(), strict=True))
         return dict(zip(places.tolist(), memories, strict=True))
 
     def _ids(self, places: IntArray) -> list[Any]:

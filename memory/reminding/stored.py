@@ -24,7 +24,7 @@ from ..outputs import Found
 from ..packing.offer import Offer
 from ..ranking.baseline import Searched
 from ..ranking.equal_texts import EqualTexts
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.later import BEYOND, later_first
 from ..ranking.missing import Missing
 from ..ranking.question import Question, understand
@@ -91,7 +91,7 @@ class Stored:
                 # For a day to come, the later word matters even if it names another day or none.
                 dated = [replace(hit, parts={}) for hit in ranking.explained(dated)]
             dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters, trusts_guesses=True)
-            return [(memory, 1.0) for memory in shown(self._call, 1.0, ranking.explained(dated))]
+            return [(memory, 1.0) for memory in load_results(self._call, 1.0, ranking.explained(dated))]
         hits = self._best(ranking, k, filters) if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters, trusts_guesses=True)
         if self._workspace.is_repository and hits:
@@ -105,7 +105,7 @@ class Stored:
             self.fit_min = KNOWN_FIT
         best = max(hit.match for hit in hits)
         hits = ranking.explained([hit for hit in hits if hit.match > SHARE_OF_BEST * best])
-        return [(memory, hit.match) for memory, hit in zip(shown(self._call, best, hits), hits, strict=True)]
+        return [(memory, hit.match) for memory, hit in zip(load_results(self._call, best, hits), hits, strict=True)]
 
     def _best(self, ranking: Ranking, k: int, filters: list[Filter]) -> list[Hit]:
         """Rank a few more than ``k`` memories, with equal texts once."""

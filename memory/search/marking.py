@@ -29,13 +29,13 @@ def correct_results(
     Returns:
         The id and text of each ``successor``.
     """
-    quoting = (result for result in _quoting(results) if call.is_by_model or hasattr(result, "repeats"))
+    quoting = (result for result in _find_quoting(results) if call.is_by_model or hasattr(result, "repeats"))
     if (first := next(quoting, None)) is None or not may_need_corrections(call):
         return []
     corrector = Corrector(call, question, metadata=metadata)
     successors: list[tuple[str, str]] = []
     for result in (first, *quoting):
-        field = _text_field(result)
+        field = _find_text_field(result)
         text = getattr(result, field)
         checked = corrector.check(result.id, text)
         if checked.repeated and hasattr(result, "repeats"):
@@ -59,9 +59,9 @@ def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] |
     """
     index = StaleIndex(call)
     view = call.unguarded.context.view
-    memories = list(_quoting(results))
+    memories = list(_find_quoting(results))
     for found in [memory for memory in memories if isinstance(memory, Found)]:
-        memories += _quoting([found.section, *(getattr(found, name) for name in _TURN)])
+        memories += _find_quoting([found.section, *(getattr(found, name) for name in _TURN)])
     if not (stale := [memory for memory in memories if slot_of(view, memory.id) in index]):
         return []
     corrector = Corrector(call, metadata=metadata)
@@ -74,7 +74,7 @@ def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] |
         if hasattr(memory, "stale"):
             memory.stale = mark
         elif call.is_by_model:
-            field = _text_field(memory)
+            field = _find_text_field(memory)
             force_setattr(memory, field, f"{getattr(memory, field)}\n{mark}")
         else:
             continue
@@ -107,17 +107,17 @@ def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> N
         memory.successor = Quote(first.id, with_corrections(memory.id, text, further))
 
 
-def _quoting(results: Any) -> Iterator[Any]:
+def _find_quoting(results: Any) -> Iterator[Any]:
     """Yield the results, at any depth, that have an id and a text. A ``Found`` stands for all that it quotes."""
     for result in results:
         if isinstance(result, list):
-            yield from _quoting(result)
+            yield from _find_quoting(result)
         elif isinstance(result, Struct):
-            if isinstance(getattr(result, "id", None), str) and _text_field(result):
+            if isinstance(getattr(result, "id", None), str) and _find_text_field(result):
                 yield result
             if not hasattr(result, "repeats"):
-                yield from _quoting(asdict(result).values())
+                yield from _find_quoting(asdict(result).values())
 
 
-def _text_field(result: Struct) -> str:
+def _find_text_field(result: Struct) -> str:
     return next((name for name in ("content", "text", "fact") if isinstance(getattr(result, name, None), str)), "")

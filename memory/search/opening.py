@@ -16,7 +16,7 @@ from ..model.access import Audience
 from ..model.status import status_of
 from ..model.visibility import no_memory, taken_back
 from ..outputs import Found
-from ..ranking.hits import HIT, places_of, whole
+from ..ranking.hits import HIT, load_whole_memories, places_of
 from ..schema import IS_MEMORY
 from ..selecting.gate import Gate
 from ..threads.surroundings import surroundings
@@ -34,7 +34,7 @@ def is_memory(call: Call, id: str) -> bool:
     return bool(call.rows(_BY_ID, id=id))
 
 
-def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
+def open_memory(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     """Return a memory of any status, then the messages around it in order.
 
     Without ``spaces``, it may be of any space. For a model, a very long text comes in several results.
@@ -43,7 +43,7 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     if not rows:
         raise no_memory(call, id)
     ((slot, session),) = places_of(call, rows)
-    (memory,) = whole(call, [(slot, session)], why="opened")
+    (memory,) = load_whole_memories(call, [(slot, session)], why="opened")
     if spaces is not None and (memory.space or "") not in spaces:
         raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
@@ -59,16 +59,16 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
             found.append(replace(message, why=why))
     if not call.is_by_model:
         return found
-    return [piece for text in found for piece in _pieces(text, 0, len(text.content))]
+    return [piece for text in found for piece in _split_into_pieces(text, 0, len(text.content))]
 
 
-def _pieces(memory: Found, start: int, stop: int) -> Iterator[Found]:
+def _split_into_pieces(memory: Found, start: int, stop: int) -> Iterator[Found]:
     """Halve a part of a text until each piece fits a reply."""
     text = memory.content[start:stop]
     if len(text) > PIECE_BYTES or len(msgspec.json.encode(text)) > PIECE_BYTES:
         middle = (start + stop) // 2
         middle = memory.content.rfind("\n", middle - len(text) // 8, middle) + 1 or middle
-        yield from _pieces(memory, start, middle)
-        yield from _pieces(memory, middle, stop)
+        yield from _split_into_pieces(memory, start, middle)
+        yield from _split_into_pieces(memory, middle, stop)
     else:
         yield replace(memory, content=text, passage=[start, stop] if len(text) < len(memory.content) else [])

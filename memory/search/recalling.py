@@ -9,12 +9,12 @@ from ..call import Call
 from ..model.lists import has_lists
 from ..outputs import Found, Quote
 from ..packing.sections import with_lists, with_sections
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.listing import listed_types
 from ..ranking.searching import Pipeline, Recalled, run_search
 from ..response import Given, Response
 from ..selecting.request import SearchRequest
-from .opening import opened
+from .opening import open_memory
 from .pipelines import FOR_RECALL, SINGLE_MEMORIES
 
 STANDARD_HITS: Final = 10
@@ -37,7 +37,7 @@ def recall_memories(call: Call, request: SearchRequest) -> Response[list[Found]]
 
 def recall_by_id(call: Call, id: str, spaces: list[str] | None, skip: int) -> Response[list[Found]]:
     """Return a whole memory with its note or list, and then the messages around it; see ``opening``."""
-    found = opened(call, id, spaces)[skip:]
+    found = open_memory(call, id, spaces)[skip:]
     quoted = with_sections(call, found, question=None, criteria=None)
     if has_lists(call.context.view):
         quoted += with_lists(call, found, is_opened=True)
@@ -70,7 +70,7 @@ def _read_page(call: Call, request: SearchRequest, pipeline: Pipeline) -> tuple[
     recalled = run_search(call, request, pipeline, lap)
     found: list[Found] = []
     if recalled.fit >= request.fit_min:
-        found = shown(call, recalled.fit, recalled.add_reasons(recalled.hits[request.skip :]))
+        found = load_results(call, recalled.fit, recalled.add_reasons(recalled.hits[request.skip :]))
     if lap:
         lap("ReadMemories", len(found))
     return found, recalled

@@ -20,10 +20,10 @@ RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subse
   [label IN labels(m) WHERE label <> 'Memory'] AS type,
   [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about,
   head([(m)-[:{REPEATS}]->(other) | other.id]) AS repeats"""
-"""The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
+"""The RETURN clause that ``load_remembered`` expects, for memories bound to ``m``."""
 
 
-def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
+def load_remembered(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
     for node, *own, labels, session, about, repeats in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}

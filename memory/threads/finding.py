@@ -19,7 +19,7 @@ from ..model.typed import PASTED
 from ..outputs import Found
 from ..ranking.baseline import Searched
 from ..ranking.fit import Nearness
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.meaning import Meaning
 from ..schema import CLEAR_FIT
 from ..selecting.turns import Turns
@@ -155,7 +155,7 @@ class Finder:
 
     def line_of(self, later: Later, *marks: str) -> Line:
         """Return the line of some later words, with their branch."""
-        (prompt,), number = shown(self.turns.call, 1.0, [later.hit]), self.turns.of_slot(later.hit.slot)
+        (prompt,), number = load_results(self.turns.call, 1.0, [later.hit]), self.turns.of_slot(later.hit.slot)
         if not self.turns.corpus.messages_in(np.array([later.hit.slot])).are().item():
             return Line(prompt, safe_to_quote(later.words), marks, is_match=False)
         if number is None:  # its session has no reply yet

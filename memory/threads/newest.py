@@ -12,7 +12,7 @@ from memoradb.storage.view import Element
 from ..graph.separating import log_id
 from ..model.conversation import session_in
 from ..outputs import Found
-from ..ranking.hits import whole
+from ..ranking.hits import load_whole_memories
 from ..selecting.turns import Turns
 
 _LOG: Final = "MATCH (l:MessageLog {id: $id}) RETURN true LIMIT 1"
@@ -32,4 +32,6 @@ def newest_turns(turns: Turns, space: str) -> Iterator[list[Found]]:
     for turn in checked(turns.days.argsort(kind="stable")[::-1].tolist()):
         if was_added(session := turns.sessions.item(turn)):
             slots = turns.prompts.item(turn), turns.replies.item(turn)
-            yield whole(call, [(slot, session) for slot in slots if slot >= 0], 0.0, "one of the newest turns")
+            yield load_whole_memories(
+                call, [(slot, session) for slot in slots if slot >= 0], 0.0, "one of the newest turns"
+            )

@@ -25,7 +25,7 @@ from ..model.deleted import COUNT
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import is_question, typed, without_context
 from ..outputs import Found
-from ..ranking.hits import shown
+from ..ranking.hits import load_results
 from ..ranking.small_talk import SHORT_MAX, amounts_said
 from ..ranking.top import Hit
 from ..schema import CURRENT
@@ -239,7 +239,7 @@ class Reader:
         if slot == self.turns.prompts.item(number):
             content = without_context(content) or content
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), why="in the thread")
-        return shown(self.turns.call, 1.0, [hit])[0]
+        return load_results(self.turns.call, 1.0, [hit])[0]
 
     def _is_beside_gap(self, number: int) -> bool:
         """Return whether a message beside a reply was hidden, retracted, erased or deleted, or the next one is marked.

@@ -13,7 +13,7 @@ from ..call import Call
 from ..model.access import Audience
 from ..model.conversation import Kind
 from ..outputs import Found
-from ..ranking.hits import whole
+from ..ranking.hits import load_whole_memories
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus
 from ..selecting.filters import have_lapsed
@@ -64,5 +64,5 @@ def _neighbours(call: Call, corpus: Corpus, memory: Found, slot: int) -> list[Fo
             if not len(rows) or not corpus.admits(Audience.SEARCH, rows).all() or have_lapsed(corpus, call, rows).any():
                 break  # what was taken out may have changed the meaning of the rest
             places.append((slots.item(), message.sessions.item()))
-        sides.append(whole(call, places))
+        sides.append(load_whole_memories(call, places))
     return [*reversed(sides[0]), memory, *sides[1]]

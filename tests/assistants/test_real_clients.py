@@ -329,13 +329,13 @@ def test_a_full_briefing_reaches_the_model_also_after_a_slow_start(user, monkeyp
     expected = memory.briefing(assistant=user.name, current_project=ALPHA, branch="main").text
     user.load()
     user.run(sys.executable, "-m", "memoradb", "install", user.name, "--yes", "--data", user.home / "store")
-    for_start = remind._for_start
+    for_start = remind._compose_for_start
 
     def slowly(*arguments, **options):
         time.sleep(7)  # the client's own clock decides whether it waits
         return for_start(*arguments, **options)
 
-    monkeypatch.setattr(remind, "_for_start", slowly)
+    monkeypatch.setattr(remind, "_compose_for_start", slowly)
     request = user.send([ASKED], ANSWER)
     assert [request.count(text) for text in rules] == [expected.count(text) for text in rules]
     assert not any(asked.late for asked in memory.questions() if asked.operation == "briefing")
