@@ -1,4 +1,4 @@
-"""The second stage of a read: rank what was selected. Start with ``searching``, which runs a search.
+"""The second phase of a read: rank what was selected. Start with ``searching``, which runs a search.
 
 - ``ranking`` computes the scores. ``search.pipelines`` declares the stages that follow it.
 - ``question`` analyses the question, and ``cues`` adds the further words of memories to its postings.

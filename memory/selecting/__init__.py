@@ -1,4 +1,4 @@
-"""The first stage of a read: select what may be read. Start with ``request``, then ``admission``.
+"""The first phase of a read: select what may be read. Start with ``request``, then ``admission``.
 
 - ``request`` has what a caller asks for, and ``conditions`` what each of its filters means. ``masks`` computes those
   over arrays, and ``filters`` applies such functions.

@@ -1,5 +1,6 @@
 """The runner applies admission after every stage, and the main reads make no more calls than were recorded."""
 
+import re
 import sys
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -16,10 +17,11 @@ from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.memory import Memory
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.ranking.searching import Stage
+from memoradb.memory.ranking.searching import Pipeline, Stage
 from memoradb.memory.ranking.top import Hit
-from memoradb.memory.search import recalling
+from memoradb.memory.search import pipelines, recalling
 from memoradb.memory.search.pipelines import FOR_RECALL
+from tests.harness.tree import ROOT
 
 MODEL = memoradb.Options(caller=Caller(is_model=True))
 
@@ -56,6 +58,16 @@ def test_a_stage_cannot_add_what_the_caller_may_not_get(monkeypatch, place, is_m
         memory = Memory(partial(db.execute, options=MODEL)) if is_model else db.memory
         found = memory.recall("ferry", speaker="Ada", project="shop")
         assert {one.content for one in found} == {"The ferry leaves at nine", "Tea is at five"}
+
+
+def test_the_design_page_lists_the_stages_in_their_order():
+    page = (ROOT / "docs" / "architecture" / "recall.md").read_text("utf-8")
+    section = page.partition("\n## Stages\n")[2].partition("\n## ")[0]
+    listed = re.findall(r"^\| ([a-z ]+) \|", section, re.MULTILINE)
+    for pipeline in vars(pipelines).values():
+        if isinstance(pipeline, Pipeline):
+            names = [stage.name for stage in pipeline.after_ranking]
+            assert [name for name in listed if name in names] == names
 
 
 # --- the cost of the main reads
