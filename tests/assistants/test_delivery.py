@@ -105,7 +105,9 @@ def test_a_memory_that_is_removed_during_the_work_is_not_sent(machine, monkeypat
 def test_a_waiting_briefing_does_not_wait_for_a_slow_reminder(machine, monkeypatch):
     machine.lose_briefing("late")
     may_end, for_prompt = threading.Event(), remind._compose_for_prompt
-    monkeypatch.setattr(remind, "_compose_for_prompt", lambda *a, **k: may_end.wait(WAIT_SECONDS) and for_prompt(*a, **k))
+    monkeypatch.setattr(
+        remind, "_compose_for_prompt", lambda *a, **k: may_end.wait(WAIT_SECONDS) and for_prompt(*a, **k)
+    )
     told = machine.hook(PROMPT, seconds=0.1)
     may_end.set()
     assert RULE in told and TEA not in told and TEA in machine.hook(THANKS)
