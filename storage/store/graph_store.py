@@ -10,6 +10,7 @@ contains only committed changes.
 
 from __future__ import annotations
 
+import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Iterable
@@ -132,6 +133,8 @@ class GraphStore:
         self._snapshots: list[weakref.ref[Snapshot]] = []
         """Weak references to all snapshots. Dead ones are removed periodically."""
         self._unpublished: deque[Snapshot] = deque()
+        self._publishing = threading.Lock()
+        """Keeps a committer from publishing a snapshot that ``refresh`` is replacing."""
         self._published: Snapshot | None = None
         self._head: Snapshot | None = None
         self._prune_due = PRUNE_CHANGES
@@ -243,8 +246,9 @@ class GraphStore:
     def publish(self, position: int) -> None:
         """Show new readers the committed changes up to ``position``. Callers must serialize calls."""
         waiting = self._unpublished
-        while waiting and waiting[0].position <= position:
-            self._published = waiting.popleft()
+        with self._publishing:
+            while waiting and waiting[0].position <= position:
+                self._published = waiting.popleft()
         if self._published is not None:
             self.undo.published = self._published.position
 
@@ -258,8 +262,11 @@ class GraphStore:
     def refresh(self) -> None:
         """Republish the same data so that readers pick up new adjacency bases and indexes. Writer only."""
         self._states = None
-        if not self._unpublished:
-            self._head = self._published = self.pin()
+        with self._publishing:
+            if not self._unpublished:
+                self._head = self._published = self.pin()
+            elif self._unpublished[-1].position == self.position:  # readers get them together with that commit
+                self._head = self._unpublished[-1] = self.pin()
 
     def prune_if_due(self) -> None:
         """Periodically drop old versions that no snapshot needs. The writer calls this before each write."""
