@@ -28,8 +28,9 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``local_paths`` reads editors' addresses and compares folders. ``own_store`` is the default data directory.
   ``keys`` reads users' keys and encrypts with them.
   ``model_marks`` recognises an assistant that works as a store's language model.
-- Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``
-  makes Ctrl-C wait for a step that must not be stopped. ``builds`` outlive the reader that starts them.
+- Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``builds``
+  outlive the reader that starts them. ``sections`` keeps signal handlers (``signals``) and finalizers out of the steps
+  that must not be interrupted, such as the holding of ``locks``.
   ``single_flight`` lets one thread do what several need. ``queueing`` serves waiting threads in order.
   ``greenlets`` makes background work yield under gevent.
 - Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.

@@ -5,10 +5,12 @@ Otherwise each statement with a short time limit would start the same build agai
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable
 from typing import Final
 
+from . import sections
 from .cancellation import CURRENT, before_wait, check_cancelled
 from .greenlets import Yielding, yield_in_checks
 
@@ -17,12 +19,14 @@ DETACHED_ITEMS_MIN: Final = 50_000
 
 _running: dict[Callable[[], None], tuple[threading.Event, list[BaseException]]] = {}
 
+if hasattr(os, "register_at_fork"):  # a child lacks their threads
+    os.register_at_fork(after_in_child=_running.clear)
+
 
 def await_build(build: Callable[[], None]) -> None:
     """Run ``build`` in a thread, unless it is running already, and wait for it. Cancellation ends only the wait."""
     before_wait()
     mine = threading.Event(), list[BaseException]()
-    done, errors = found = _running.setdefault(build, mine)
 
     def run() -> None:
         try:
@@ -36,13 +40,15 @@ def await_build(build: Callable[[], None]) -> None:
         yield_in_checks()
         run()
 
-    if found is mine:
-        try:
-            threading.Thread(target=run_in_thread, name="memoradb-rebuild", daemon=True).start()
-        except RuntimeError:  # no thread can be started
-            run()
-    while not done.wait(0.002):
-        check_cancelled()
+    with sections.CRITICAL:  # an entry without a thread would keep every later reader waiting
+        done, errors = found = _running.setdefault(build, mine)
+        if found is mine:
+            try:
+                sections.OwnThread(run_in_thread, "memoradb-rebuild").start()
+            except RuntimeError:  # no thread can be started
+                run()
+        while not done.wait(0.002):
+            sections.interruptibly(check_cancelled)
     if errors:
         raise errors[0]
 

@@ -12,17 +12,20 @@ Results must never depend on what is cached: any entry may be evicted at any tim
 
 from __future__ import annotations
 
-import threading
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable
 from typing import Final, Generic, Protocol, TypeVar
 
 from msgspec import Struct
 
+from .locks import SectionLock
 from .single_flight import SingleFlight
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
+
+LOOKUPS_BUFFERED_MAX: Final = 64
+"""Lookups that share the cost of one critical section. Any change of the cache reports them earlier."""
 
 
 class CacheStatistics(Struct, frozen=True):
@@ -69,8 +72,10 @@ class Cache(Generic[K, V]):
 
     def __init__(self, policy: Policy[K]) -> None:
         self._policy = policy
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._entries: dict[K, tuple[V, int]] = {}
+        self._lookups: deque[K] = deque()
+        """The keys that were asked for since the policy was last told. So a lookup needs no lock."""
         self._loading = SingleFlight()
         self._bytes = 0
         self._hits = self._misses = 0
@@ -79,20 +84,26 @@ class Cache(Generic[K, V]):
 
     def get(self, key: K) -> V | None:
         """Return the value of ``key``, or None on a miss."""
-        with self._lock:
-            found = self._entries.get(key)
-            self._policy.asked(key, found is not None)
-            if found is None:
-                self._misses += 1
-                return None
-            self._hits += 1
-            return found[0]
+        found = self._entries.get(key)
+        self._lookups.append(key)
+        if len(self._lookups) >= LOOKUPS_BUFFERED_MAX:
+            with self._lock:
+                self._report_lookups()
+        if found is None:
+            self._misses += 1
+            return None
+        self._hits += 1
+        return found[0]
+
+    def _report_lookups(self) -> None:
+        for _ in range(len(self._lookups)):
+            key = self._lookups.popleft()
+            self._policy.asked(key, key in self._entries)
 
     def peek(self, key: K) -> V | None:
         """Return the value of ``key`` or None, without updating the statistics or the policy."""
-        with self._lock:
-            found = self._entries.get(key)
-            return None if found is None else found[0]
+        found = self._entries.get(key)
+        return None if found is None else found[0]
 
     def put(self, key: K, value: V, size: int) -> None:
         """Cache a ``value`` of ``size`` bytes if the policy admits it. Any previous value is dropped."""
@@ -139,11 +150,13 @@ class Cache(Generic[K, V]):
     def clear(self) -> None:
         """Remove all entries without resetting the counters."""
         with self._lock:
+            self._report_lookups()  # so that no key stays either
             for key in list(self._entries):
                 self._forget(key)
             self.on_resize(self._bytes)
 
     def _forget(self, key: K) -> None:
+        self._report_lookups()
         found = self._entries.pop(key, None)
         if found is not None:
             self._bytes -= found[1]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import Final
 
@@ -128,11 +128,16 @@ def while_waiting() -> None:
         cancellation.check_asleep()
 
 
-@contextmanager
-def uninterrupted() -> Generator[None]:
+class _Uninterrupted:
+    # No generator: if Ctrl-C skips the end of the block, that would bring the token back whenever it is collected.
+
+    def __enter__(self) -> None:
+        self._previous = CURRENT.set(None)
+
+    def __exit__(self, *_: object) -> None:
+        CURRENT.reset(self._previous)
+
+
+def uninterrupted() -> AbstractContextManager[None]:
     """Suspend ``check_cancelled`` for a block that holds a shared lock or must not stop half-way."""
-    previous = CURRENT.set(None)
-    try:
-        yield
-    finally:
-        CURRENT.reset(previous)
+    return _Uninterrupted()

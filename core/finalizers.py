@@ -27,8 +27,12 @@ def when_dropped(
 
 
 def _schedule(release: Callable[[], object], is_due: Callable[[], bool]) -> None:
-    if not is_due():
-        return
+    if is_due():
+        start_in_thread(release)
+
+
+def start_in_thread(release: Callable[[], object]) -> None:
+    """Call ``release`` in a new thread. This takes no lock, so a finalizer may call it."""
     # ``threading`` takes locks that the interrupted code may hold, so a bare thread starts the real one.
     with suppress(RuntimeError):  # no thread can start; the end of the process releases everything
         _thread.start_new_thread(_start, (release,))
@@ -36,13 +40,16 @@ def _schedule(release: Callable[[], object], is_due: Callable[[], bool]) -> None
 
 def _start(release: Callable[[], object]) -> None:
     with suppress(RuntimeError):
-        threading.Thread(target=_run, args=(release,), name="memoradb-release", daemon=True).start()
+        threading.Thread(target=run_logged, args=(release,), name="memoradb-release", daemon=True).start()
 
 
-def _run(release: Callable[[], object]) -> None:
+def run_logged(release: Callable[[], object]) -> None:
+    """Call ``release``, and log its failure."""
     try:
         release()
     except Exception:  # there is no caller to raise it to
         import logging
 
-        logging.getLogger("memoradb").exception("A database or transaction that was dropped could not be closed.")
+        logging.getLogger("memoradb").exception(
+            "A database or transaction that was dropped, or closed by a finalizer, could not be closed."
+        )

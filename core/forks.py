@@ -8,6 +8,9 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 from weakref import WeakSet
 
+from . import sections
+from .locks import await_other_holders
+
 
 class Open(Protocol):
     """An object that has a file descriptor."""
@@ -20,8 +23,11 @@ class Open(Protocol):
 class Resettable(Protocol):
     """An object with state that belongs to one process."""
 
-    def _after_fork(self) -> None:
-        """Drop that state. This runs in the child, where locks of the parent's other threads are never released."""
+    def _after_fork(self) -> Callable[[], None] | None:
+        """Drop that state. This runs in the child, where locks of the parent's other threads are never released.
+
+        Work that needs other objects goes into the returned function, which is called once all are reset.
+        """
         ...
 
 
@@ -66,7 +72,10 @@ def hold_during_forks(owner: Holdable) -> None:
 
 def _hold() -> None:
     _holding.acquire()
+    if sections.local.state.depth:  # a finalizer forks, and this thread may have the locks itself
+        return
     _held.resumes = [owner._before_fork() for owner in list(_holdable)]  # pyright: ignore[reportPrivateUsage]
+    await_other_holders()
 
 
 def _resume() -> None:
@@ -84,8 +93,9 @@ def _replace() -> None:
         if (descriptor := file.fileno()) >= 0:
             os.dup2(empty, descriptor, inheritable=False)
     os.close(empty)
-    for owner in list(_reset):
-        owner._after_fork()  # pyright: ignore[reportPrivateUsage]
+    restarts = [owner._after_fork() for owner in list(_reset)]  # pyright: ignore[reportPrivateUsage]
+    for restart in filter(None, restarts):
+        restart()
 
 
 if hasattr(os, "register_at_fork"):  # Windows has no fork

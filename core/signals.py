@@ -1,8 +1,8 @@
-"""Hold back Python's signal handlers during steps that must not stop half-way, such as a commit.
+"""Hold back Python's signal handlers. ``sections`` decides when.
 
 A handler runs in the main thread between any two instructions, and many raise: Ctrl-C's, or one that calls ``sys.exit``
 on SIGTERM. Blocking the signal does not help, because another thread then receives it on the main thread's behalf. So
-``held`` replaces the handlers for a moment and calls them afterwards. In other threads it does nothing.
+a ``Catcher`` replaces the handlers for a moment, and calls them afterwards.
 
 Only Python's side of a handler is replaced. What the operating system calls stays as it is, because a native library
 may have installed its own handler there, or asyncio the flag ``SA_RESTART``.
@@ -12,20 +12,25 @@ from __future__ import annotations
 
 import _signal  # pyright: ignore[reportMissingImports]  # ``signal`` converts to enums, which takes six times as long
 import ctypes
-import os
 import sys
-from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from threading import get_ident, main_thread
+from collections.abc import Callable
+from threading import main_thread
 from types import FrameType
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, cast
 
 Handler: TypeAlias = Callable[[int, FrameType | None], object]
 
 _native: Final[Any] = _signal
-_NAMES: Final = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGALRM", "SIGUSR1", "SIGUSR2", "SIGBREAK")
-_NUMBERS: Final[tuple[int, ...]] = tuple(getattr(_native, name) for name in _NAMES if hasattr(_native, name))
-"""The signals with which people, supervisors and timers stop a program."""
+
+
+def _numbers(*names: str) -> tuple[int, ...]:
+    return tuple(getattr(_native, name) for name in names if hasattr(_native, name))
+
+
+_STOPPING: Final = frozenset(_numbers("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK"))
+"""The signals with which people and supervisors stop a program."""
+_NUMBERS: Final = (*_STOPPING, *_numbers("SIGALRM", "SIGUSR1", "SIGUSR2"))
+"""The signals that are held back."""
 
 if sys.platform == "win32":
     _signal_in_c: Final = ctypes.PyDLL("ucrtbase").signal  # keeps the GIL, which would be slow to get back
@@ -56,27 +61,43 @@ else:
             _sigaction(number, action, None)
 
 
-class _Catcher:
-    """The stand-in for the program's handlers, which is installed for the outermost ``held`` block."""
+class Catcher:
+    """The stand-in for the program's handlers. Only the main thread may change it."""
 
     def __init__(self) -> None:
         self._handlers: dict[int, Handler] = {}
         self.reset()
 
     def reset(self) -> None:
-        """Start outside any block, as a forked child must."""
+        """Start without holding or using anything, as a forked child must."""
         self.thread = main_thread().ident
-        self.is_installed = self.is_holding = False
+        self.is_installed = False
+        self.is_holding = False
+        self.users = 0
+        """The open blocks that need it to stay installed."""
         self.pending: dict[int, FrameType | None] = {}
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        if self.is_holding and number not in self.pending:
+        if self.is_holding and not self._is_urgent(number, frame):
             self.pending[number] = frame
-        else:  # a user who repeats a signal does not want to wait, perhaps for a disk that hangs
+        else:
             self.pending.pop(number, None)
             self._handlers[number](number, frame)
 
-    def __enter__(self) -> None:
+    def _is_urgent(self, number: int, frame: FrameType | None) -> bool:
+        """Return whether a user repeats a request to stop, and so does not want to wait, as for a disk that hangs."""
+        if number not in self.pending or number not in _STOPPING:
+            return False
+        # An exception while a block begins or ends would leave its section open, and refuse all later calls.
+        return frame is None or frame.f_code.co_name not in ("__enter__", "__exit__")
+
+    @property
+    def holds_stop(self) -> bool:
+        """Whether a request to stop the program is pending."""
+        return not _STOPPING.isdisjoint(self.pending)
+
+    def install(self) -> None:
+        """Take the place of the program's handlers."""
         try:
             for number in _NUMBERS:
                 if callable(handler := _native.getsignal(number)) and handler is not self:
@@ -84,74 +105,50 @@ class _Catcher:
                     _swap(number, self)
         except ValueError:  # the main thread of a subinterpreter, which gets no signals
             self.thread = None
-        self.is_installed = self.is_holding = True
+        except BaseException:  # from a handler that was not replaced yet
+            self.uninstall()
+            raise
+        else:
+            self.is_installed = True
 
-    def __exit__(self, *_: object) -> None:
-        self.is_installed = self.is_holding = False
+    def uninstall(self) -> None:
+        """Put the program's handlers back."""
+        self.is_installed = False
         try:
-            for number, handler in self._handlers.items():
-                if _native.getsignal(number) is self:  # a procedure may have set another handler meanwhile
-                    _swap(number, handler)
-        finally:
-            if self.pending:
-                self.deliver()
+            self._put_back()
+        except BaseException:  # from a handler that is back already
+            self._put_back()
+            raise
+
+    def _put_back(self) -> None:
+        for number, handler in self._handlers.items():
+            if _native.getsignal(number) is self:  # a procedure may have set another handler meanwhile
+                _swap(number, handler)
 
     def deliver(self) -> None:
         """Call the handlers of the pending signals in order, each even if an earlier one raises."""
-        if self.pending:
-            number = next(iter(self.pending))
+        pending, self.pending = self.pending, {}  # a further signal may come at any moment
+        self._call_handlers(list(pending.items()))
+
+    def _call_handlers(self, signals: list[tuple[int, FrameType | None]]) -> None:
+        if signals:
+            number, frame = signals[0]
             try:
-                self._handlers[number](number, self.pending.pop(number))
+                self._handlers[number](number, frame)
             finally:
-                self.deliver()
+                self._call_handlers(signals[1:])
 
 
-class _Switch:
-    """A block in which the installed catcher holds signals, or does not."""
+def is_from_handler(error: BaseException) -> bool:
+    """Return whether a signal's handler has raised an error, such as the ``TimeoutError`` of a program's own alarm.
 
-    def __init__(self, holds: bool) -> None:
-        self._holds = holds
-
-    def __enter__(self) -> None:
-        while _catcher.pending:
-            _catcher.deliver()
-        _catcher.is_holding = self._holds
-
-    def __exit__(self, *_: object) -> None:
-        _catcher.is_holding = not self._holds
-        if self._holds and _catcher.pending:
-            _catcher.deliver()
-
-
-_catcher: Final = _Catcher()
-_HOLDING: Final = _Switch(holds=True)
-_ALLOWING: Final = _Switch(holds=False)
-_UNCHANGED: Final = nullcontext()
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_catcher.reset)
-
-
-def held() -> AbstractContextManager[None]:
-    """Return a block whose signals are handled at its end, at ``deliver``, or in an inner block that is ``allowed``."""
-    if _catcher.is_holding or get_ident() != _catcher.thread:
-        return _UNCHANGED
-    return _HOLDING if _catcher.is_installed else _catcher
-
-
-def allowed() -> AbstractContextManager[None]:
-    """Return a block inside ``held`` that may be long and is safe to stop, so that signals are handled at once."""
-    return _ALLOWING if _catcher.is_holding and get_ident() == _catcher.thread else _UNCHANGED
-
-
-@contextmanager
-def ready_to_hold() -> Generator[None]:
-    """Replace the handlers once for a long block, so that the ``held`` blocks inside it need no system calls."""
-    with held(), allowed():
-        yield
-
-
-def deliver() -> None:
-    """Handle the signals that were held back. Call this where a long wait or a long job is safe to stop."""
-    if _catcher.pending and get_ident() == _catcher.thread:
-        _catcher.deliver()
+    A socket raises the same classes. But only a handler is called with the frame that it has interrupted.
+    """
+    entry = error.__traceback__
+    while entry is not None and entry.tb_next is not None:
+        interrupted, entry = entry.tb_frame, entry.tb_next
+        for value in entry.tb_frame.f_locals.values():
+            arguments = cast("tuple[object, ...]", value) if type(value) is tuple else (value,)  # as in ``*_``
+            if any(argument is interrupted for argument in arguments):
+                return True
+    return False

@@ -6,6 +6,8 @@ import threading
 from collections.abc import Callable, Hashable
 from typing import Final, TypeVar
 
+from .forks import reset_in_children
+
 T = TypeVar("T")
 
 POLL_SECONDS: Final = 0.005
@@ -17,6 +19,10 @@ class SingleFlight:
 
     def __init__(self) -> None:
         self._running: dict[Hashable, threading.RLock] = {}
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        self._running = {}
 
     def run(self, key: Hashable, work: Callable[[], T], while_waiting: Callable[[], None]) -> T:
         """Call ``work``, which should first look for the result of an earlier thread. That one may have failed.

@@ -126,13 +126,12 @@ class Activity:
         return statement
 
     def end(self, statement: Statement) -> None:
-        """Remove a statement, and take back what a failed one has left."""
+        """Take back what a failed statement has left. The caller then removes it from ``statements``."""
         if statement.undos:
             statement.undo()
         if statement.sources is not None:
             statement.sources.close()
         statement.own = statement.kept = statement.transaction = None
-        del self.statements[statement]
 
     def current(self) -> Statement | None:
         """Return the statement that the calling thread runs."""

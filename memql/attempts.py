@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from msgspec import structs
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.errors import Cancelled, DeadlineExceeded, NotLeader, SnapshotTooOld, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.storage.overlay.indexes import checking_uniqueness
@@ -100,18 +100,22 @@ def needs_lock(logical: LogicalPlan, options: Options) -> bool:
 
 def _write(engine: QueryEngine, execution: Execution, prepared: Prepared, schema_version: int) -> StatementResult:
     """Run a statement under the writer lock and commit. If others have their turn first, wait and run it again."""
-    text, given, options, statement = execution.text, execution.given, execution.options, execution.statement
+    options, statement = execution.options, execution.statement
     check_may_commit(options)
     turn = None
     try:
         while True:
-            # Signals wait, so that Ctrl-C cannot come between taking the writer lock and the duty to release it.
-            with signals.held(), _begin_own(engine.storage, execution, prepared) as own:
+            # A section, so that Ctrl-C cannot come between taking the writer lock and the duty to release it.
+            with sections.CRITICAL, _begin_own(engine.storage, execution, prepared) as own:
                 overlay = own.overlay
-                with signals.allowed():
-                    if overlay.base.schema_version != schema_version:  # an index may have been dropped meanwhile
-                        prepared = engine.plan(execution, overlay)
-                    result = engine.run(text, prepared, given, own.view, options, overlay, None, execution.engines)
+                if overlay.base.schema_version != schema_version:  # an index may have been dropped meanwhile
+                    prepared = engine.plan(execution, overlay)
+                arguments = execution.text, prepared, execution.given, own.view, options, overlay, None
+                if execution.engines is Engines.COMPILED and type(own) is Transaction:
+                    # It is brief, and does not offer its lock, so it could not be set aside for another write.
+                    result = engine.run(*arguments, execution.engines)
+                else:
+                    result = sections.interruptibly(engine.run, *arguments, execution.engines)
                 may_commit = True
                 if turn is None and engine.storage.contention.is_recent and _may_take_turn(statement):
                     if (queue := engine.storage.contention.queue_of(written_by(overlay))) is not None:
@@ -141,8 +145,8 @@ def commit_batch(
         statement.sources.close()  # those of the previous batch
     while True:
         try:
-            with signals.held(), begin(storage, statement, origin) as own, signals.allowed():
-                return work(own), own.commit()
+            with sections.CRITICAL, begin(storage, statement, origin) as own:
+                return sections.interruptibly(work, own), own.commit()
         except _OVERTAKEN:
             if not _retry(statement):
                 raise

@@ -7,11 +7,11 @@ limit is raised while such a statement is compiled or run, and restored afterwar
 from __future__ import annotations
 
 import sys
-import threading
 from typing import Final
 
 from memoradb.core.errors import QueryTooComplex
 from memoradb.core.limits import STATEMENT_DEPTH_MAX
+from memoradb.core.locks import SectionLock
 from memoradb.core.spans import Span
 
 SHALLOW_DEPTH: Final = 50
@@ -32,7 +32,7 @@ class _Room:
     """A context manager that keeps the recursion limit raised while any thread is inside it."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._users = 0
         self._usual = 0
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextvars import Token
 
 from msgspec import Struct
 
@@ -30,5 +29,6 @@ class Execution(Struct):
     statement: Statement | None = None
     """Its entry in ``Activity``. Brief compiled statements without limits, and nested ones, have none."""
     engines: Engines = Engines.BOTH
-    outer: Token[Cancellation | None] | None = None
-    """Restores the thread's cancellation token at the end."""
+    has_set_token: bool = False
+    outer: Cancellation | None = None
+    """The thread's token before the statement has set its own."""

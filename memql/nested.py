@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.errors import ArgumentError, MemQLError, TransactionClosed
@@ -124,7 +124,7 @@ def run(engine: QueryEngine, execution: Execution, caller: Context, plans: Share
         raise _refused(procedure, "statement")
     if overlay is None:
         assert caller.options is not None
-        with signals.held():  # until the caller knows of the lock that it must release
+        with sections.CRITICAL:  # until the caller knows of the lock that it must release
             if (statement := engine.activity.current()) is None:
                 caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin, spaces=view.spaces)
             else:

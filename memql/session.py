@@ -26,7 +26,7 @@ from msgspec import structs
 from memoradb.core import mappings
 from memoradb.core.allocation import out_of_memory
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import CURRENT, before_wait
+from memoradb.core.cancellation import CURRENT, Cancellation, before_wait
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
@@ -291,7 +291,7 @@ class QueryEngine:
             # From here on it can be cancelled, and has a deadline.
             if caller is not None:
                 execution.options = nested.limited(execution.options, caller)
-                execution.outer = CURRENT.set(execution.options.cancellation)
+                _make_current(execution, execution.options.cancellation)
             elif is_past or transaction or options.cancellation or options.timeout_ms is not None:
                 self._register(execution, transaction)
             if parameters:
@@ -318,18 +318,23 @@ class QueryEngine:
             _learn_from_time(execution, self.clock.monotonic_ns())
             raise
         finally:
-            if execution.outer is not None:
-                CURRENT.reset(execution.outer)
-            if execution.statement is not None:
-                self.activity.end(execution.statement)
+            try:
+                if execution.has_set_token:
+                    CURRENT.set(execution.outer)
+                if execution.statement is not None:
+                    self.activity.end(execution.statement)
+            finally:  # without a call, at whose start Ctrl-C could leave the statement listed for good
+                if execution.statement is not None:
+                    del self.activity.statements[execution.statement]
         return self._finished(execution, result)
 
     def _register(self, execution: Execution, transaction: Transaction | None) -> None:
         """List a statement as running. Its entry becomes its cancellation token, which combines all its limits."""
         options = execution.options
         statement = self.activity.begin(self.clock, execution.text, options, transaction, execution.started_ns)
-        execution.statement, execution.options = statement, structs.replace(options, cancellation=statement)
-        execution.outer = CURRENT.set(statement)
+        execution.statement = statement
+        execution.options = structs.replace(options, cancellation=statement)
+        _make_current(execution, statement)
 
     # --- prepare, and choose a view
 
@@ -520,6 +525,13 @@ class QueryEngine:
             if summary.time_ns > SLOW_NS and not result.is_small:
                 _learn_from_time(execution, now_ns)
         return result
+
+
+def _make_current(execution: Execution, token: Cancellation | None) -> None:
+    """Give the thread a statement's token. The previous one is noted first, since Ctrl-C can follow any call."""
+    execution.outer = CURRENT.get()
+    execution.has_set_token = True
+    CURRENT.set(token)
 
 
 def _learn_from_time(execution: Execution, now_ns: int) -> None:

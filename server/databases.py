@@ -129,7 +129,7 @@ class Subfolders:
         pass
 
     def close(self, name: str, database: Database) -> str | None:
-        database.close()
+        database.backend.close()
         return self.version(name)
 
     def version(self, name: str) -> str:

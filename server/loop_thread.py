@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 from concurrent.futures import Future
+
+from memoradb.core import sections
 
 
 class LoopThread:
@@ -16,7 +17,7 @@ class LoopThread:
 
     def __init__(self, name: str) -> None:
         created = Future[asyncio.AbstractEventLoop]()
-        self._thread = threading.Thread(target=_run, args=(created,), name=name, daemon=True)
+        self._thread = sections.OwnThread(target=_run, args=(created,), name=name)
         self._thread.start()
         self.loop = created.result()
 

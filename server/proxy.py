@@ -60,8 +60,8 @@ class Contents(msgspec.Struct):
 
 def contents_of(database: Database) -> Contents:
     """Summarise the latest snapshot."""
-    view = database.snapshot()
-    has_users = bool(Catalogue(database.storage.snapshot().notes).users)
+    view = database.storage.snapshot()
+    has_users = bool(Catalogue(view.notes).users)
     return Contents(view.statistics.nodes(), view.statistics.relationships(), list(view.labels()), has_users)
 
 

@@ -218,7 +218,7 @@ class StoredDatabases:
     def close(self, name: str, database: Database) -> str | None:
         owner = self._owners[name]
         try:
-            database.close()
+            database.backend.close()
         finally:
             self.bucket.release(name, self._owners.pop(name))
         return owner.version

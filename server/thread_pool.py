@@ -13,6 +13,8 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, TypeAlias, TypeVar
 
+from memoradb.core import sections
+
 T = TypeVar("T")
 _Work: TypeAlias = tuple[Future[Any], Callable[[], Any]]
 
@@ -42,7 +44,7 @@ class ThreadPool(Executor):
             self._queue.put((future, partial(fn, *args, **kwargs)))
             self._spare -= 1
             if self._spare < 0 and len(self._threads) < self._threads_max:
-                thread = threading.Thread(target=self._serve, name=f"{self._name}_{len(self._threads)}", daemon=True)
+                thread = sections.OwnThread(target=self._serve, name=f"{self._name}_{len(self._threads)}")
                 thread.start()
                 self._threads.append(thread)
                 self._spare += 1

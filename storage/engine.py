@@ -8,7 +8,7 @@ A commit passes four stages: *appended* to the log, *durable* on disk, *committe
 it is durable) and *published* to readers. Only the writer sees uncommitted state. The next statement can therefore run
 during the previous one's disk write and share its sync (group commit). If a sync fails, the commits waiting for it are
 never published and the database becomes read-only. Their outcome is unknown, like that of a commit that is not durable
-by its time limit; see ``core.outcomes``. Signals such as Ctrl-C wait for the end of a commit.
+by its time limit; see ``core.outcomes``. A commit is a critical section; see ``core.sections``.
 
 Without a path the database lives in memory, with no log and no files.
 """
@@ -26,7 +26,7 @@ from weakref import ref
 
 from msgspec.structs import replace
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
@@ -41,7 +41,7 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
     StorageError,
 )
-from memoradb.core.forks import reset_in_children
+from memoradb.core.forks import hold_during_forks, reset_in_children
 from memoradb.core.garbage import collect_all
 from memoradb.core.limits import CHECKPOINT_LOG_BYTES, HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES, SEGMENT_BYTES
 from memoradb.core.lock_file import DirectoryLock
@@ -114,6 +114,10 @@ RETRIES_US: Final = 600_000_000
 """Microseconds of log from which a missing request table is rebuilt."""
 
 
+class _AskedToStop(BaseException):
+    """Abandons a checkpoint, so that a signal's handler can run."""
+
+
 class Engine:
     """An open database. Create one with ``Engine.open``."""
 
@@ -157,7 +161,7 @@ class Engine:
         self.sync_watch = SyncWatch(path, self.supervisor)
         self._late_commits = IoThread()
         """Publishes the commits whose writers have stopped waiting."""
-        self.memory = MemoryPool(memory_limit, self._measure_memory)
+        self.memory = MemoryPool(memory_limit, self._measure_memory, self._reclaim_if_lost)
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
         self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
@@ -221,8 +225,6 @@ class Engine:
         )
         """Access to past states and changes."""
         self.history.count_in(self.memory)
-        self.reclaimer = Reclaimer(lambda: self.store, self.memory, self.writer_lock, self.supervisor)
-        self.memory.reclaim_now = self._reclaim_if_lost
         self._long_values = LongValues()
         self._idle: IdleWatch | None = None
         self.checkpointer: Checkpointer | None = None
@@ -244,11 +246,12 @@ class Engine:
                 memory=self.memory,
                 on_expired=self.history.expire,
             )
-            self.reclaimer.make_pass = self.checkpointer.reclaim
             assert self.space is not None
             self.space.on_low = self.checkpointer.sweep_soon
             self.space.unsaved_bytes = self.checkpointer.unsaved_bytes
             self.space.on_long_tail = self.checkpointer.checkpoint_soon
+        make_pass = None if self.checkpointer is None else self.checkpointer.reclaim
+        self.reclaimer = Reclaimer(lambda: self.store, self.memory, self.writer_lock, self.supervisor, make_pass)
         self._purger: Purger | None = None
         self._making_purger = threading.RLock()
         self._set_up_purger: Callable[[Purger], None] = lambda _: None
@@ -259,6 +262,8 @@ class Engine:
             self._idle = IdleWatch(self._log, self._clock, self.supervisor)
             if isinstance(lock, DirectoryLock):
                 reset_in_children(self)
+        if path is None:
+            hold_during_forks(self)
 
     # --- opening
 
@@ -329,14 +334,17 @@ class Engine:
         path = path.rstrip("/") or "/"
         uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock, may_rise=may_rise)
         try:
-            with signals.allowed():  # a key's command can take long
-                _cipher = unlock(vfs, path, key, creates=True)
+            # A key's command can take long.
+            _cipher = sections.interruptibly(unlock, vfs, path, key, creates=True)
             vfs.make_directory(f"{path}/log")
             vfs.make_directory(f"{path}/metadata")  # for the records of backups, which another user may run
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
-            with fence(vfs, path, lock), signals.allowed():  # it can take long, and only reads
-                store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
+            with fence(vfs, path, lock):
+                # It can take long, and only reads.
+                store, reader, checkpoint = sections.interruptibly(
+                    recover, vfs, path, uuid, progress, postpones=background
+                )
             recovery_ns = clock.monotonic_ns() - began
             format = RisingFormat(vfs, path, may_rise)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
@@ -394,9 +402,8 @@ class Engine:
         retention = None if history is None else Retention.parse(history)
         uuid, lock = share_directory(vfs, path)
         try:
-            with signals.allowed():
-                _cipher = unlock(vfs, path, key)
-                store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=True)
+            _cipher = sections.interruptibly(unlock, vfs, path, key)
+            store, reader, checkpoint = sections.interruptibly(recover, vfs, path, uuid, progress, postpones=True)
             sequencer = ReadOnlySequencer(path, store.position, reader.group().transaction)
             engine = Engine(
                 store, sequencer, vfs, path, lock, clock, checkpoint, memory_limit, retention, history_cache
@@ -634,7 +641,7 @@ class Engine:
     def commit(self, transaction: Transaction, wait: bool = True) -> Committed:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
         store = transaction.overlay.base.store
-        with signals.held():
+        with sections.CRITICAL:
             try:
                 committed = self.submit(transaction)
             except MemoraDBError as error:
@@ -647,14 +654,14 @@ class Engine:
                     self.await_state(store, committed.position)
                 else:
                     self.await_commit(store, committed.position)
-        if self._timed:
-            self.expire(self._clock.monotonic_ns())
-        if committed.transaction is not None:
-            if self._gil_handoff is not None:
-                self._gil_handoff.end()
-            self._schedule_maintenance()
-            if wait and self.checkpointer is not None:
-                self.checkpointer.throttle()
+            if self._timed:
+                self.expire(self._clock.monotonic_ns())
+            if committed.transaction is not None:
+                if self._gil_handoff is not None:
+                    self._gil_handoff.end()
+                self._schedule_maintenance()
+                if wait and self.checkpointer is not None:
+                    self.checkpointer.throttle()
         return committed
 
     def _schedule_maintenance(self) -> None:
@@ -813,7 +820,7 @@ class Engine:
         This makes reads as of a time repeatable. ``time_us`` is in microseconds since the epoch; times in the future
         are not closed.
         """
-        with self._timing:
+        with sections.CRITICAL, self._timing:
             self._commit_clock.close(time_us)
             store, position = self.store, self._appended
         with suppress(ReadOnlyDatabase, ConsensusError):  # the pending commits will never become visible
@@ -826,8 +833,21 @@ class Engine:
         with self._timing:
             self._commit_clock.resume(time_us)
 
+    def _before_fork(self) -> Callable[[], None]:
+        """Wait until no other thread is changing an in-memory graph, of which the child goes on using its copy."""
+        with ExitStack() as held:
+            held.enter_context(self.reclaimer.paused())
+            if not self.writer_lock.is_mine():
+                held.enter_context(self.writer_lock.held(lambda: None))
+            held.enter_context(self._publish_lock)
+            held.enter_context(self._timing)
+            self.store.publish(self.store.position)  # the child lacks the thread that was about to
+            return held.pop_all().close
+
     def _after_fork(self) -> None:
-        self._closed = True  # the parent owns the files, and this copy of the graph would fall behind
+        if self.path is not None:
+            self._closed = True  # the parent owns the files, and this copy of the graph would fall behind
+        self.writer_lock.waiting.clear()
 
     def _closed_error(self) -> DatabaseClosed:
         if self._lock is not None and self._lock.is_inherited:
@@ -881,7 +901,8 @@ class Engine:
         if store.snapshot().position >= position:
             return
         if store is self.store:
-            self.publish(self._sequencer.wait(position))
+            with sections.CRITICAL:  # this thread may be the one that syncs for the others
+                self.publish(self._sequencer.wait(position))
         if store is not self.store and store.snapshot().position < position:  # another entry may have that position
             raise OutcomeUnknown("Leadership changed before the change was committed.")
 
@@ -1027,14 +1048,10 @@ class Engine:
     @contextmanager
     def _overtaking(self) -> Generator[None]:
         """Lock the store for a committed change, taking the writer lock from a long statement if need be."""
-        with uninterrupted():
-            self.writer_lock.acquire(check_cancelled)
-            try:
-                self._check_writable()
-                with self._publish_lock:
-                    yield
-            finally:
-                self.writer_lock.release()
+        with uninterrupted(), self.writer_lock.held(check_cancelled):
+            self._check_writable()
+            with self._publish_lock:
+                yield
         self._published()
 
     # --- memory
@@ -1049,20 +1066,18 @@ class Engine:
         for index in self.store.indexes.values():
             if is_fulltext(index):
                 index.drop_caches()
-        if self.writer_lock.try_acquire():  # otherwise the next writer that is short of memory measures
-            try:
-                self.memory.measure(self.store)
-            finally:
-                self.writer_lock.release()
+        with sections.CRITICAL:
+            if self.writer_lock.try_acquire():  # otherwise the next writer that is short of memory measures
+                try:
+                    self.memory.measure(self.store)
+                finally:
+                    self.writer_lock.release()
 
     def _measure_memory(self) -> None:
         """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
         self.reclaimer.await_pass()
-        self.writer_lock.acquire(check_cancelled)
-        try:
+        with self.writer_lock.held(check_cancelled):
             self.memory.measure(self.store)
-        finally:
-            self.writer_lock.release()
         if self.checkpointer is not None:
             self.checkpointer.hurry()
 
@@ -1072,18 +1087,14 @@ class Engine:
 
     def _reclaim_now(self) -> None:
         before_wait()
-        with uninterrupted(), signals.held():
+        with sections.CRITICAL, uninterrupted():
             self.reclaimer.run()
 
     def settle(self) -> None:
         """Merge adjacency deltas into their bases and seal the indexes. Call this after a bulk load."""
-        with uninterrupted(), signals.held():
-            self.writer_lock.acquire(check_cancelled)
-            try:
-                self._check_writable()
-                self.store.fold()
-            finally:
-                self.writer_lock.release()
+        with uninterrupted(), self.writer_lock.held(check_cancelled):
+            self._check_writable()
+            self.store.fold()
         for index in self.store.indexes.values():
             index.seal()
             if self.store.builder is None and is_vector(index):
@@ -1102,6 +1113,14 @@ class Engine:
             DiskFull: the disk is full; the log still holds all data.
             ReadOnlyDatabase: the database no longer accepts writes.
         """
+        # A handler that ran in the middle could need the checkpoint's locks. So it runs between two attempts.
+        is_outermost = not sections.local.state.depth
+        while True:
+            with sections.CRITICAL, suppress(_AskedToStop):
+                return self._checkpoint(gives_way=is_outermost)
+
+    def _checkpoint(self, gives_way: bool) -> None:
+        """Make one attempt, inside a section. If it ``gives_way``, Ctrl-C or the like raises ``_AskedToStop``."""
         if self.path is not None:
             self._check_writable()
         if not self.supervisor.is_closing:
@@ -1111,12 +1130,12 @@ class Engine:
             token = CURRENT.get()
 
             def check() -> None:
-                signals.deliver()
+                if gives_way and sections.is_asked_to_stop():
+                    raise _AskedToStop
                 if token is not None:
                     token.check()
 
-            with signals.held():
-                self.checkpointer.checkpoint(check)
+            self.checkpointer.checkpoint(check)
         elif not self.supervisor.is_closing:
             self._reclaim_now()
 
@@ -1162,7 +1181,7 @@ class Engine:
                 error if nothing was committed since opening.
         """
         if self._lock is None or not self._lock.is_inherited:  # in a forked child, the parent owns the files
-            with nullcontext() if self.commits else suppress(DiskFull):
+            with sections.CRITICAL, nullcontext() if self.commits else suppress(DiskFull):
                 self._close()
 
     def _close(self) -> None:
@@ -1180,7 +1199,8 @@ class Engine:
                     if self.checkpointer is not None:
                         self.checkpointer.trim_log()
                     if self.checkpointer is None or self._log is None or not self.checkpointer.can_leave_tail():
-                        self.checkpoint()
+                        with suppress(_AskedToStop):  # the log has everything
+                            self._checkpoint(gives_way=True)
         finally:
             with self.writer_lock:
                 closed, self._closed = self._closed, True

@@ -107,7 +107,7 @@ class MemoryTotal:
 class MemoryPool:
     """The memory budget of one database. Thread-safe."""
 
-    def __init__(self, limit: int | None = None, measure_now: Callable[[], None] = lambda: None) -> None:
+    def __init__(self, limit: int | None, measure_now: Callable[[], None], reclaim_now: Callable[[], None]) -> None:
         """Create a pool. ``measure_now`` triggers ``measure`` and must be callable from any thread."""
         self._measure_now = measure_now
         self.limit = limit
@@ -116,7 +116,7 @@ class MemoryPool:
         """Bytes reserved by open transactions."""
         self.decrypted_bytes: Callable[[], int] | None = None
         """Measures the arrays that an encrypted store has decrypted, which reads add to as well."""
-        self.reclaim_now: Callable[[], None] = lambda: None
+        self.reclaim_now = reclaim_now
         """Frees deleted data and calls ``measure``, as the last step before a write is refused."""
         self._caches: dict[str, CacheShare] = {}
         self._cached = 0
@@ -333,10 +333,11 @@ class StatementMemory:
 class MemoryShare:
     """One transaction's reservation in the pool."""
 
+    written = 0
+    """Bytes written by the transaction. The reservation is twice this amount."""
+
     def __init__(self, pool: MemoryPool) -> None:
         self._pool = pool
-        self.written = 0
-        """Bytes written by the transaction. The reservation is twice this amount."""
 
     def take(self, size: int) -> None:
         """Reserve memory for writing ``size`` bytes.

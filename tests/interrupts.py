@@ -8,12 +8,18 @@ import sys
 from itertools import count
 
 
+def is_opportunity(event, function):
+    """Return whether a handler can run at an event of ``sys.setprofile``."""
+    # Newer versions also report the call with which ``with`` begins, but run no handler between it and the block.
+    return event == "call" or (event == "c_return" and function.__name__ != "__enter__")
+
+
 def interrupted(work, point):
     """Run ``work`` with a signal at its ``point``-th opportunity. Return False if it has fewer."""
     passed, ignored, hook = count(), [], sys.unraisablehook
 
-    def watch(frame, event, _):
-        if event in ("call", "c_return") and next(passed) == point:
+    def watch(frame, event, function):
+        if is_opportunity(event, function) and next(passed) == point:
             signal.raise_signal(signal.SIGINT)
 
     sys.unraisablehook = lambda raised: ignored.append(raised.exc_type)  # Python ignores what a destructor raises

@@ -5,12 +5,13 @@ This is kept in memory, so that a prompt writes nothing. A new holder reads it b
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
+
+from memoradb.core.locks import SectionLock
 
 from ..response import Given
 from .question_log import COMPACTED, Asked, Known
@@ -199,7 +200,7 @@ class Knowledge:
     """The ``known`` of the latest sessions. A purge drops ``Conversations``, but a session must hear what it erased."""
 
     def __init__(self, _: object) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._known: dict[Hashable, dict[str, Known]] = {}
 
     def of(self, session: Hashable, recorded: dict[str, Known]) -> dict[str, Known]:
@@ -215,7 +216,7 @@ class Conversations:
     """The latest sessions, by the client's id. Thread-safe."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._known: dict[str, Conversation] = {}
 
     def of(self, session: str, recorded: Callable[[], Iterable[Asked]]) -> Conversation:

@@ -20,6 +20,7 @@ import msgspec
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.errors import StorageError
+from memoradb.core.locks import SectionLock
 from memoradb.core.spaces import ALL, NONE, Spaces, SpaceSet
 
 from ..text.secrets import without_secrets
@@ -180,7 +181,7 @@ class QuestionLog:
         self._storage = storage
         self._folder = storage.path and f"{storage.vfs.resolve(storage.path)}/questions"
         self._queue: deque[Asked] = deque(maxlen=QUEUED_MAX)
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._timer: threading.Timer | None = None
         self._number = 0
         self.latest_us = 0

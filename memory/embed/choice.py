@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from memoradb.core.clock import monotonic
+from memoradb.core.locks import SectionLock
 
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
@@ -69,7 +70,7 @@ class Chosen:
         self.imposed: ImposedEmbedder | None = None
         """The model in the settings of the database's server."""
         self._upkeeps: dict[str, ChosenUpkeep] = {}
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self.resume()
 
     @property

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias, runtime_checkabl
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core import sections
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 
@@ -101,7 +102,7 @@ def normalised(found: NDArray[np.float32]) -> NDArray[np.float32]:
 
 def vectors_of(embed: EmbeddingFunction, texts: Iterable[str]) -> NDArray[np.float32]:
     """Call an embedder with copies in both directions, since it may modify its list and use its array again."""
-    return np.asarray(embed(list(texts)), "<f4").copy()
+    return np.asarray(sections.outside(embed, list(texts)), "<f4").copy()
 
 
 def checked_vectors(embed: EmbeddingFunction, texts: Collection[str], name: str) -> NDArray[np.float32]:

@@ -10,7 +10,6 @@ A *family* has the functions and procedures with another product's prefix, such 
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator
 from importlib import import_module
 from types import ModuleType
@@ -20,6 +19,7 @@ from msgspec import Struct
 
 from memoradb.core.columns import Column
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.locks import SectionLock
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
@@ -102,7 +102,7 @@ _unloaded = (
     "operators aggregate graph lists text conversion numeric labels vector temporal collections stored_vectors"
 ).split()
 """The modules that have yet to register their functions, most used first."""
-_loading = threading.RLock()
+_loading = SectionLock()
 
 TO_STRING_OF_ITEM: Final = "tostring of item"
 """The name under which ``toString`` of a loop variable is registered. Like an operator's, no statement can spell it."""

@@ -7,7 +7,6 @@ a statement that fails takes its changes back, which also lets the engine run it
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -18,6 +17,7 @@ import numpy as np
 from memoradb.core import limits
 from memoradb.core.columns import Column, Kind, TypedColumn, concat
 from memoradb.core.errors import ArgumentError, LimitError
+from memoradb.core.locks import SectionLock
 from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import at_instant
 from memoradb.core.values import Value
@@ -60,7 +60,7 @@ class Catalogue:
     def __init__(self, past: Past) -> None:
         self._past = past
         self._entries: dict[_Key, Projection] = {}
-        self._lock = threading.RLock()
+        self._lock = SectionLock()
         self._purges = 0
         self._purged_at = 0
         """The log position at the latest purge. Earlier snapshots may still show what was erased."""

@@ -6,13 +6,13 @@ texts are not cached. Changes take a lock; lookups rely on each operation with a
 
 from __future__ import annotations
 
-import threading
 from collections import OrderedDict
 from typing import Generic, TypeVar
 
 from msgspec import Struct
 
 from memoradb.core.limits import PLAN_CACHE_ENTRIES, PLAN_CACHE_TEXT_BYTES
+from memoradb.core.locks import SectionLock
 
 T = TypeVar("T")
 
@@ -30,7 +30,7 @@ class PlanCache(Generic[T]):
     def __init__(self, entries_max: int = PLAN_CACHE_ENTRIES) -> None:
         self._entries: OrderedDict[str, tuple[tuple[int, int], T]] = OrderedDict()
         self._entries_max = entries_max
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self.counters = CacheCounters()
         self.characters = 0
         """The total length of the keys."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 import numpy as np
 from msgspec import Struct, structs
 
+from memoradb.core import sections
 from memoradb.core.caller import Action
 from memoradb.core.errors import (
     ConfigurationError,
@@ -245,11 +246,15 @@ class Procedure(Struct, frozen=True):
         from ..exec.runtime.materialise import value_of
 
         plain = [value_of(v, (context.own or context).view) for v in arguments]
-        try:
+
+        def call() -> list[dict[str, Value]] | Table:
             rows = self.function(*plain)
             if rows is None or self.is_void:
                 return []
-            return _gathered(self._checked_rows(rows, context), context)  # run a generator inside the try block
+            return _gathered(self._checked_rows(rows, context), context)  # a generator runs only now
+
+        try:
+            return sections.outside(call)
         except MemoraDBError:
             raise
         except Exception as error:

@@ -13,11 +13,12 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
+
+from memoradb.core.locks import SectionLock
 
 FORMAT: Final = 5
 """Version of the file format, included in the file name. Increment it when the format changes."""
@@ -208,7 +209,7 @@ def cache_directory() -> Path:
     return Path(base) / "memoradb"
 
 
-_lock = threading.Lock()
+_lock = SectionLock()
 _tables: Tables | None = None
 
 

@@ -8,6 +8,7 @@ from functools import partial
 from urllib.parse import unquote, urlsplit
 
 from memoradb.backend import Settings
+from memoradb.core import sections
 from memoradb.core.errors import ConfigurationError
 from memoradb.database import Database
 from memoradb.result import Values, checked_values
@@ -24,6 +25,7 @@ TIMEOUT_SECONDS = 300.0
 _PORTS = {"http": 8080, "https": 443, "memoradb": 7688, "memoradb+s": 7688}
 
 
+@sections.enters
 def connect(
     url: str | Sequence[str],
     *,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -13,6 +12,7 @@ from weakref import WeakSet
 from memoradb.core.cancellation import interrupted
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import LimitError
+from memoradb.core.locks import SectionLock
 from memoradb.core.queueing import WaitQueue
 
 from .remote import client_closed
@@ -45,7 +45,7 @@ class Pool(Generic[C]):
 
     def reset(self) -> None:
         """Start without connections, as a forked child must."""
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self.queue = WaitQueue()
         self._all = WeakSet[C]()
         self.idle: list[C] = []
@@ -89,10 +89,13 @@ class Pool(Generic[C]):
 
     def take_idle(self, fits: Callable[[C], bool]) -> C | None:
         """Return an idle connection that fits, if there is one."""
-        with self._lock:
-            for place in reversed(range(len(self.idle))):
-                if fits(self.idle[place]):
-                    return self.idle.pop(place)
+        for connection in reversed(self.idle.copy()):
+            if fits(connection):
+                try:
+                    self.idle.remove(connection)  # atomic, like ``pop``
+                except ValueError:  # another thread was quicker
+                    continue
+                return connection
         return None
 
     def add(self, connection: C) -> C:

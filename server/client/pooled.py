@@ -35,13 +35,13 @@ class PooledBackend(RemoteBackend, Generic[C]):
         self.bookmark = first.bookmark
         self._latest = first
         """The connection that was used last. A new one starts with what this one knows of a cluster."""
-        self._advancing = threading.Lock()
+        self._advancing = threading.RLock()
         self.pool = Pool[C](connections_max, first.timeout)
         self.pool.give_back(self.pool.add(first))
 
     def after_fork(self, database: object) -> None:
         """Leave the connections and their transactions to the parent."""
-        self._advancing = threading.Lock()
+        self._advancing = threading.RLock()
         self.pool.reset()
 
     def _new_connection(self) -> C:
@@ -55,8 +55,9 @@ class PooledBackend(RemoteBackend, Generic[C]):
     def _give_back(self, connection: C) -> None:
         self._latest = connection
         if connection.bookmark > self.bookmark:
-            with self._advancing:
-                self.bookmark = max(self.bookmark, connection.bookmark)
+            with self._advancing:  # without a call; see ``core.locks``
+                if connection.bookmark > self.bookmark:
+                    self.bookmark = connection.bookmark
         self.pool.give_back(connection)
 
     def with_connection(self, use: Callable[..., T], *arguments: Any) -> T:

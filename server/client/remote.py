@@ -79,8 +79,8 @@ class RemoteTransaction:
         self._run, self._end, self.origin = run, end, origin
         self.is_ended = self._is_running = False
         self._pid = pid = os.getpid()
-        self._guard = threading.Lock()
-        """Protects those two flags. It is never held during a request."""
+        self._guard = threading.RLock()
+        """Protects those two flags, also from a handler's rollback. It is never held during a request."""
         self._finalizer = when_dropped(self, partial(_roll_back_quietly, end), lambda: pid == os.getpid())
 
     @property
@@ -96,10 +96,11 @@ class RemoteTransaction:
     def run(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
         """Send a statement. If another thread rolls back meanwhile, this one stops it and then tells the server."""
         self.check_open()  # first, since a forked child may have inherited the guard in its locked state
-        with self._guard:
-            self.check_open()
-            self._is_running = True
+        was_open = False
         try:
+            with self._guard:
+                self._is_running = was_open = not self.is_ended
+            self.check_open()
             result = self._run(query, parameters, options.also_interrupted_if(lambda: self.is_ended))
         except (Cancelled, OutcomeUnknown) as error:
             self.check_open()
@@ -109,7 +110,8 @@ class RemoteTransaction:
             raise Cancelled("The statement was interrupted, and its transaction was rolled back.") from None
         finally:
             with self._guard:
-                self._is_running, was_rolled_back = False, self.is_ended
+                self._is_running = False
+                was_rolled_back = was_open and self.is_ended
             if was_rolled_back:
                 _roll_back_quietly(self._end)
         self.check_open()
@@ -118,7 +120,8 @@ class RemoteTransaction:
     def commit(self) -> RemoteCommit | None:
         self.check_open()
         with self._guard:
-            self.check_open()
+            if self.is_ended:
+                self.check_open()
             self.is_ended = True
         self._finalizer.detach()
         return self._end(True, self.origin)

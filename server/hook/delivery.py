@@ -10,9 +10,10 @@ import os
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 from weakref import WeakKeyDictionary
 
+from memoradb.core import sections
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.hook_folder import HookFolder
@@ -32,6 +33,8 @@ from .events import Event
 
 if TYPE_CHECKING:
     from memoradb.database import Database
+
+T = TypeVar("T")
 
 WORK_MS: Final = 30_000
 """The time limit of work that goes on after its hook has left."""
@@ -196,16 +199,19 @@ class _Server:
 
     async def execute(self, statement: str, parameters: dict[str, Any], limit_ms: int) -> Briefing:
         """Run a statement, and connect first if it is the first."""
-        database = self._database = self._database or self._thread.submit(self._connect)
-        running = self._thread.submit(lambda: database.result().execute(statement, parameters, timeout_ms=limit_ms))
+        database = self._database = self._database or self._submit(self._connect)
+        running = self._submit(lambda: database.result().execute(statement, parameters, timeout_ms=limit_ms))
         result = await asyncio.wrap_future(running)
         return Briefing(*result.rows[0][:2])
 
     def close(self) -> None:
         """Close the connection without waiting, so that a holder which stops cannot cancel that."""
         if database := self._database:
-            self._thread.submit(lambda: database.result().close())
+            self._submit(lambda: database.result().close())
         self._thread.shutdown(wait=False)
+
+    def _submit(self, call: Callable[[], T]) -> Future[T]:
+        return self._thread.submit(sections.outside, call)  # these calls use the public API
 
     def _connect(self) -> Database:
         from ..client.assistant import Remote

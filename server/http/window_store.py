@@ -15,6 +15,7 @@ from typing import Any, Final
 
 import msgspec
 
+from memoradb.core import sections
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.own_store import own_store
@@ -104,8 +105,8 @@ def _sample(access: Access) -> str:
 
     # It is stored under the names of made-up clients, which no statement of a caller with a token can do.
     database = access.session.restricted(SAMPLE_SPACE)
-    if not database.execute(ANY_MEMORY).rows:
-        memories.load(database)
+    if not sections.outside(database.execute, ANY_MEMORY).rows:
+        sections.outside(memories.load, database)
     return SAMPLE_SPACE
 
 

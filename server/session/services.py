@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from msgspec import structs
 
+from memoradb.core import sections
 from memoradb.core.caller import Action, Caller, Need, authorize
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.spaces import Spaces
@@ -179,7 +180,7 @@ class Session(SessionRunner):
         self._admit()
         authorize(self._within(self.options), Action.CHECKPOINT)
         storage = self._engine.storage
-        await self._in_worker(self.task().shielded(), self._core.database.checkpoint)
+        await self._in_worker(self.task().shielded(), partial(sections.outside, self._core.database.checkpoint))
         return storage.position, storage.path is not None
 
 

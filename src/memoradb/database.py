@@ -13,6 +13,7 @@ from copy import deepcopy
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 
+from memoradb.core import sections
 from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ArgumentError
@@ -142,6 +143,7 @@ class Database(Imports, Exports, HasMemory):
         """
         self._interrupts.interrupt()
 
+    @sections.enters
     def begin(
         self,
         *,
@@ -267,6 +269,7 @@ class Database(Imports, Exports, HasMemory):
 
     # --- change feed
 
+    @sections.enters
     def changes(self, after: int = 0, *, follow: bool = False, wait_ms: int = 0) -> Iterator[CommittedChanges]:
         """Iterate over the changes of each transaction after a log position, in commit order.
 
@@ -294,6 +297,7 @@ class Database(Imports, Exports, HasMemory):
         return self.backend.changes(after, follow, wait_ms)
 
     @property
+    @sections.enters
     def bookmark(self) -> int:
         """A log position that includes all that this database has seen. Assign another's to read that one's writes."""
         return self.backend.bookmark
@@ -304,6 +308,7 @@ class Database(Imports, Exports, HasMemory):
 
     # --- only with the engine in this process; elsewhere these raise ``DatabaseLocked``
 
+    @sections.enters
     def register_procedure(
         self,
         name: str,
@@ -353,6 +358,7 @@ class Database(Imports, Exports, HasMemory):
         register(local.query_engine)
         local.registered.append(register)
 
+    @sections.enters
     def snapshot(self) -> GraphView:
         """Return a read-only storage view of the latest committed state."""
         self._check_open()
@@ -383,10 +389,12 @@ class Database(Imports, Exports, HasMemory):
 
     # --- state
 
+    @sections.enters
     def checkpoint(self) -> None:
         """Write a snapshot of the graph to disk, so that the next start need not replay the log."""
         self.backend.checkpoint()
 
+    @sections.enters
     def backup(
         self,
         target: Backup | PathLike,
@@ -466,8 +474,13 @@ class Database(Imports, Exports, HasMemory):
         """Roll back this object's open transactions, and end its feeds. Closing again does nothing.
 
         The last handle of a directory also flushes pending writes and releases it. A client closes its connections.
+        If a finalizer calls this inside a critical section, it takes effect at the end of that section.
         """
-        self.backend.close()
+        sections.run_or_defer(self._close)
+
+    def _close(self) -> None:
+        with sections.CRITICAL:
+            self.backend.close()
 
     def __enter__(self) -> Self:
         return self

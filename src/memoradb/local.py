@@ -8,10 +8,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import proxy
 
-from memoradb.core import signals
+from memoradb.core import sections
+from memoradb.core.cancellation import CURRENT
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     ConsensusError,
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
     from memoradb.storage.erasure.purger import Purger
     from memoradb.storage.store.hidden import Lineage
     from memoradb.sync.background import Background
+
+T = TypeVar("T")
 
 
 class LocalBackend:
@@ -151,7 +154,10 @@ class LocalBackend:
     ) -> StatementResult:
         if self._closed:
             raise _closed()
+        thread = sections.local.state
+        outer = thread.runner
         try:
+            thread.runner = self
             return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
         except MemQLSyntaxError:
             # These statements are not in the grammar. Looking for them last costs the others nothing.
@@ -159,9 +165,29 @@ class LocalBackend:
 
             if not is_administration(query):
                 raise
+        finally:
+            thread.runner = outer
+            if thread.must_release and sections.catcher.is_installed and not sections.catcher.users:
+                sections.catcher.is_holding = True  # before any call, at whose start a handler could raise
+                sections.release_signals()
         from memoradb.memql.administration.statements import run_embedded
 
         return run_embedded(self.query_engine, query, parameters, options, transaction)
+
+    def set_aside(self, call: Callable[[], T]) -> T:
+        """Treat the call of a finalizer or a signal handler like another thread's, and not as part of a statement."""
+        running = self.query_engine.running
+        context = running.context
+        token = CURRENT.get()
+        try:
+            running.context = None
+            CURRENT.set(None)
+            with sections.CRITICAL:
+                self.storage.writer_lock.surrender()
+            return call()
+        finally:
+            running.context = context
+            CURRENT.set(token)
 
     def begin(
         self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
@@ -224,7 +250,8 @@ class LocalBackend:
             raise _closed()
 
     def close(self) -> None:
-        with signals.held(), self._close_lock:
+        # Closing waits for jobs, which may be waiting for the lock of a statement that the caller has interrupted.
+        with sections.CRITICAL, self.storage.writer_lock.released(), self._close_lock:
             if not self._closed:
                 if self.sync.cache_info().currsize:  # while other processes are still served
                     self.sync().finish()

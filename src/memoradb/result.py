@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, Self, TypeAlias
 
 from msgspec.structs import asdict
 
+from memoradb.core import sections
 from memoradb.core.errors import ConfigurationError, MemoraDBError, NotOneRecord, QueryWarning
 from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
@@ -359,12 +360,17 @@ def reported(execute: Execute) -> Execute:
     """Decorate a public ``execute`` method, so that the caller's mistakes are reported at the caller's line.
 
     Likely mistakes become warnings. Errors in the statement lose the engine's frames, except under ``python -X dev``.
+    Like ``sections.enters``, it refuses a call from inside a critical section.
     """
 
     @wraps(execute)
     def reporting(self: Any, query: str, parameters: Any = None, **options: Any) -> Result:
+        thread = sections.local.state
         try:
-            result = execute(self, query, parameters, **options) if options else execute(self, query, parameters)
+            if options or thread.depth or thread.runner:
+                result = sections.enter(execute, self, query, parameters, **options)
+            else:  # the same, with two calls less
+                result = execute(self, query, parameters)
         except MemoraDBError as error:
             if sys.flags.dev_mode or error.code.startswith("Neo.DatabaseError"):
                 raise

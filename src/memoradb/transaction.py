@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from types import AsyncGeneratorType, CoroutineType
 from typing import Any, Final, TypeVar
 
+from memoradb.core import sections
 from memoradb.core.errors import ArgumentError, MemoraDBError, TransactionClosed, WriteConflict
 from memoradb.core.forks import reset_in_children
 from memoradb.core.origin import Origin
@@ -38,7 +39,7 @@ class Transaction(HasMemory):
     """
 
     _block: Block | None = None
-    _has_run = _was_ended = _is_torn = False
+    _has_run = _was_ended = _is_torn = _is_busy = False
 
     def __init__(self, backend: Backend, begun: Any, settings: Settings, interrupts: Interrupts) -> None:
         self._backend, self._begun, self._settings = backend, begun, settings
@@ -72,13 +73,18 @@ class Transaction(HasMemory):
         """
         options = self._interrupts.applied_to(options_of(query, parameters, timeout_ms))
         with self._lock:
-            self._check_usable()
+            self._check_idle()
             self._has_run = True
             settings, request = self._settings, (query, parameters, options)
-            if settings.log_duration is None:
-                statement = self._backend.execute(*request, None, self._begun)
-            else:
-                statement = settings.execute_logged(self._backend, *request, None, self._begun)
+            was_busy = self._is_busy
+            try:
+                self._is_busy = True
+                if settings.log_duration is None:
+                    statement = self._backend.execute(*request, None, self._begun)
+                else:
+                    statement = settings.execute_logged(self._backend, *request, None, self._begun)
+            finally:
+                self._is_busy = was_busy
         return Result(statement, settings.values)
 
     @property
@@ -96,6 +102,7 @@ class Transaction(HasMemory):
         with self._lock:
             self._begun.origin = origin
 
+    @sections.enters
     def commit(self) -> None:
         """Make the changes durable and visible.
 
@@ -105,9 +112,14 @@ class Transaction(HasMemory):
             TransactionClosed: the transaction was already committed or rolled back.
         """
         with self._lock:
-            self._check_usable()
+            self._check_idle()
             self._note_end()
-            committed = self._begun.commit()
+            was_busy = self._is_busy
+            try:
+                self._is_busy = True
+                committed = self._begun.commit()
+            finally:
+                self._is_busy = was_busy
         if committed is not None and committed.transaction is not None and OPEN_BLOCKS.get():
             note_commit(self._settings.identity, committed.position)
 
@@ -118,12 +130,18 @@ class Transaction(HasMemory):
         """
         self._note_end()
         if not (self._backend.is_inherited or self._is_torn):
-            self._begun.rollback()
+            sections.run_or_defer(self._begun.rollback)
 
     def _note_end(self) -> None:
         self._was_ended = True
         if self._block is not None:
             self._block.is_open = False
+
+    def _check_idle(self) -> None:
+        """Raise unless a statement or the commit can start. Requires the lock, so only this thread can be busy."""
+        self._check_usable()
+        if self._is_busy and not sections.local.state.is_in_callback:
+            raise sections.refusal("another call of the same transaction")
 
     def _check_usable(self) -> None:
         self._backend.check_open()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections import Counter
 from collections.abc import Callable
 from typing import Final, Literal, NamedTuple, TypeAlias
@@ -11,6 +10,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.forks import reset_in_children
+from memoradb.core.locks import SectionLock
 
 Task: TypeAlias = Literal[
     "checkpoint",
@@ -94,14 +94,14 @@ class BackgroundFailures:
 
     def __init__(self, path: str | None = None) -> None:
         self._prefix = "" if path is None else f"{path}: "
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._failing: dict[tuple[Task, str], Failure] = {}
         self.counts: Counter[Task] = Counter(dict.fromkeys(_REPORTS, 0))
         """Failed attempts since opening."""
         reset_in_children(self)
 
     def _after_fork(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
 
     def failed(
         self, task: Task, error: BaseException, name: str = "", matters: Callable[[], bool] = lambda: True

@@ -11,10 +11,12 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from msgspec import Struct
 
+from memoradb.core import sections
 from memoradb.core.errors import DatabaseClosed
 from memoradb.core.forks import reset_in_children
 from memoradb.core.greenlets import yield_in_checks
 from memoradb.core.heap import give_back_own_arena
+from memoradb.core.locks import SectionCondition
 from memoradb.core.retry import service_pause_seconds
 
 from .failures import Failure, Task
@@ -76,7 +78,7 @@ class Job:
         self.is_started = self._is_finishing = self.is_stepping = False
         self.due_ns: int | None = None
         self._not_before_ns = 0
-        self._changed = threading.Condition(threading.Lock())
+        self._changed = SectionCondition()
         self._thread: threading.Thread | None = None
         reset_in_children(self)
 
@@ -84,7 +86,7 @@ class Job:
         # The parent owns the files. And a step that it was taking has left its locks taken.
         if self.is_stepping or self._supervisor.has_files:
             self.is_started = False
-        self._changed = threading.Condition(threading.Lock())
+        self._changed = SectionCondition()
         self._thread, self.due_ns, self.is_stepping = None, None, False
 
     # --- outcomes
@@ -193,14 +195,14 @@ class Job:
     def _arrange(self) -> None:
         """See to it that the next step is taken when it is due. Requires the lock."""
         if self._thread is not None:
-            self._changed.notify()
+            self._changed.notify_all()
         elif not (self.is_started and self._supervisor.uses_threads) or self.due_ns is None:
             TIMER.clear(self._on_timer)
         elif self.due_ns > (now_ns := self._supervisor.monotonic_ns()):
             TIMER.set(self._on_timer, self.due_ns)
         else:
             TIMER.clear(self._on_timer)
-            self._thread = threading.Thread(target=self._serve, name=f"memoradb-{self.policy.task}", daemon=True)
+            self._thread = sections.OwnThread(target=self._serve, name=f"memoradb-{self.policy.task}")
             try:
                 self._thread.start()
             except RuntimeError:  # the system refuses another thread, or Python is exiting

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
+from memoradb.core import sections
 from memoradb.core.clock import monotonic_ns
 from memoradb.core.forks import reset_in_children
+from memoradb.core.locks import SectionCondition
 
 
 class Timer:
@@ -19,7 +20,7 @@ class Timer:
         reset_in_children(self)
 
     def _after_fork(self) -> None:
-        self._changed = threading.Condition(threading.Lock())
+        self._changed = SectionCondition()
         self._due_ns: dict[Callable[[], None], int] = {}
         self._next_ns = 0
         """The time until which the thread sleeps."""
@@ -31,16 +32,16 @@ class Timer:
             self._due_ns[call] = due_ns
             if not self._has_thread:
                 with suppress(RuntimeError):  # the system refuses another thread; the next call tries again
-                    threading.Thread(target=self._run, name="memoradb-timer", daemon=True).start()
+                    sections.OwnThread(target=self._run, name="memoradb-timer").start()
                     self._has_thread = True
             elif due_ns < self._next_ns:
-                self._changed.notify()
+                self._changed.notify_all()
 
     def clear(self, call: Callable[[], None]) -> None:
         """Forget a function."""
         with self._changed:
             if self._due_ns.pop(call, None) is not None and not self._due_ns:
-                self._changed.notify()
+                self._changed.notify_all()
 
     def _run(self) -> None:
         while calls := self._await_due():

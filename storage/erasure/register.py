@@ -7,7 +7,6 @@ which can be read while the store is closed. Members and caches outlive one dire
 from __future__ import annotations
 
 import re
-import threading
 from collections.abc import Callable, Collection, Iterable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from enum import StrEnum
@@ -18,6 +17,7 @@ from msgspec.structs import replace
 
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError, StorageError
+from memoradb.core.locks import SectionLock
 
 from ..disk.backup_targets import KnownTarget, forget_target, known_targets, record_target
 from ..disk.vfs import Vfs
@@ -140,7 +140,7 @@ class Register:
     ) -> None:
         """``writing`` is entered to record a copy's progress; see ``Supervisor.writing``."""
         self._vfs, self._path, self._writing = vfs, path, writing
-        self._lock = threading.RLock()
+        self._lock = SectionLock()
         self._unwritten: dict[str, Copy] = {}
         self.sources: dict[Kind, Callable[[], Iterable[Copy]]] = {}
         """Each lists the copies of a kind, also those that have no record here."""

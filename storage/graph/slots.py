@@ -45,7 +45,7 @@ class ElementTable(ReadLater):
         self.next_id = 0
         self.dead = BitMap()
         """Deleted slots. Copy-on-write, so that snapshots keep their version."""
-        self._reserving = threading.Lock()
+        self._reserving = threading.RLock()
         self._next_in_run = 0
         self.runs = NO_RUNS
         self._parts: dict[str, Section] = {}

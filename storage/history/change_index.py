@@ -10,7 +10,6 @@ Blocks that were read, including the unfinished last one, are also indexed in me
 from __future__ import annotations
 
 import struct
-import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
@@ -22,6 +21,7 @@ from pyroaring import BitMap
 from memoradb.core.codec import crc32c
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import StorageError
+from memoradb.core.locks import SectionLock
 
 from ..changeset import Changeset
 from ..changeset.compact import Shape, shape_of
@@ -74,7 +74,7 @@ class ChangeIndex:
         """By block, and by the position that a span follows: its last position and its ids."""
         self._looked: set[int] = set()
         """Numbers of the index files for which a load was already attempted."""
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
 
     def entries_of(
         self, element: Element, identity: int, after: int, upto: int, check: Callable[[], None] = lambda: None

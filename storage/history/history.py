@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import sys
-import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import count, takewhile
 from typing import Final
 
+from memoradb.core import sections
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
+from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_VIEW_BYTES
+from memoradb.core.locks import SectionCondition, SectionLock
 from memoradb.core.queueing import FairSemaphore
 from memoradb.core.single_flight import SingleFlight
 from memoradb.core.spaces import Spaces
@@ -76,7 +78,7 @@ class History:
         self._numbers = count(1)
         self._outdated = 0
         """Cursors up to this number may have read what was erased since."""
-        self._making = threading.RLock()
+        self._making = SectionLock()
         self._replays = SingleFlight()
         """The replays that are under way, by the position that each is to reach."""
         self.replay_permits = FairSemaphore(REPLAYS_MAX)
@@ -84,11 +86,15 @@ class History:
         """Maps a log position to the number of the cursor that holds its snapshot. Copy-on-write."""
         self._change_index = ChangeIndex(records, vfs, directory)
         self._last_changes = LastChanges(records, self.position_at)
-        self._comparing = threading.Lock()
-        self._committed = threading.Condition()
+        self._is_comparing = False
+        self._committed = SectionCondition()
         self._waiting = 0
         self.replayed = 0
         """Total number of changesets replayed to rebuild past states."""
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        self.replay_permits = FairSemaphore(REPLAYS_MAX)
 
     @property
     def horizon(self) -> int:
@@ -160,17 +166,18 @@ class History:
 
     def _replay(self, position: int, present: Snapshot) -> Snapshot:
         """Return the state at ``position``, which a thread that this one has waited for may have cached."""
-        with uninterrupted(), self._making:
+        with self._making, uninterrupted():
             if (found := self._held(position)) is not None:
                 return found
-        self.replay_permits.acquire(check_cancelled)
-        try:
-            with uninterrupted(), self._making:
-                cursor = self._cursor_near(position) or self._new_cursor(position)
-                cursor.is_at_rest = False
-            return self._reach(cursor, position, present)
-        finally:
-            self.replay_permits.release()
+        with sections.CRITICAL:  # from taking a permit to the duty to return it
+            self.replay_permits.acquire(partial(sections.interruptibly, check_cancelled))
+            try:
+                with self._making, uninterrupted():
+                    cursor = self._cursor_near(position) or self._new_cursor(position)
+                    cursor.is_at_rest = False
+                return sections.interruptibly(self._reach, cursor, position, present)
+            finally:
+                self.replay_permits.release()
 
     def _reach(self, cursor: ReplayCursor, position: int, present: Snapshot) -> Snapshot:
         """Replay without holding a lock, since the statement may be paused or cancelled, and cache the state."""
@@ -405,16 +412,17 @@ class History:
             time_us: the time, in microseconds since the epoch.
             position: a committed log position.
         """
-        if position > self._present().position or not self._comparing.acquire(blocking=False):
+        if position > self._present().position or self._is_comparing:
             return False  # never wait, since the other statement may be paused
         try:
+            self._is_comparing = True  # without a call since the test, so nothing has come between
             if self.setbacks():
                 self.position_at(time_us)  # raises if the time is obscured
             return self._last_changes.is_unchanged(watched, time_us, position)
         except HistoryUnavailable:
             return False
         finally:
-            self._comparing.release()
+            self._is_comparing = False
 
     # --- waiting
 

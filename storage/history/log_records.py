@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.core import sections
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import BackupError, CorruptionError, HistoryUnavailable, StorageError
 from memoradb.core.limits import HISTORY_MARK_RECORDS
@@ -77,7 +78,7 @@ class LogRecords:
 
     def append(self, position: int, transaction: int, time_us: int, payload: bytes) -> None:
         """Cache an entry that the writer appended. Readers request it only after it is committed."""
-        with self._lock:
+        with self._lock:  # in the commit's section
             newest = self._newest
             if len(payload) > NEWEST_BYTES_MAX:
                 newest.clear()
@@ -94,12 +95,12 @@ class LogRecords:
 
     def restart(self, position: int) -> None:
         """Drop the cached entries, which may have been overwritten. ``append`` continues after ``position``."""
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             self._newest.clear()
             self._newest_after, self._newest_bytes = position, 0
 
     def forget(self) -> None:
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             self._places, self._marks, self._manifests = [START], [], {}
             self._cold.clear()
             if self._newest:
@@ -110,7 +111,7 @@ class LogRecords:
 
     def _remember(self, place: LogPlace, mark: Mark) -> None:
         """Add a log location to the sparse index, unless a nearby one is already known."""
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             where = bisect.bisect_left(self._places, place.index, key=_index)
             near = self._places[max(0, where - 1) : where + 1]
             if all(abs(known.index - place.index) >= HISTORY_MARK_RECORDS // 2 for known in near):
@@ -121,7 +122,7 @@ class LogRecords:
         """Return the last retained location before the entries after a position."""
         kept = self._kept()
         begun = self._begun(lambda place: place.index <= after) if after or kept.first > 1 else []
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             places = [place for place in (*self._places, *begun) if place.segment >= kept.first]
         places = [place for place in places if place.index <= after]
         # The place of another member's checkpoint is where the replaced log ended, whatever its index.
@@ -133,7 +134,7 @@ class LogRecords:
     def _mark(self, key: Callable[[Mark], int], most: int) -> Mark:
         """Return the last retained mark with ``key(mark) <= most``, or else the oldest one."""
         kept = self._kept()
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             marks = self._marks.copy()
         begun = self._begun(lambda place: _is_final(place) and key(_mark_of(place.group(0))) <= most)
         states = [place.group(0) for place in (START, *begun) if place.segment >= kept.first and _is_final(place)]
@@ -242,7 +243,7 @@ class LogRecords:
         horizon = self.horizon
         if after < horizon:
             raise forgotten(after, horizon)
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             near = self._newest_after is not None and after >= self._newest_after
             newest = tuple(self._newest) if near else ()
         if near:

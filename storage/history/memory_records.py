@@ -11,6 +11,7 @@ from itertools import islice
 
 from msgspec.structs import replace
 
+from memoradb.core import sections
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.footprint import column_bytes
@@ -66,7 +67,7 @@ class MemoryRecords:
             origin = encode_origin(changeset.origin)
             size += len(origin)
             entry = Entry(position, transaction, time_us, replace(changeset, origin=None), origin)
-        with self._lock:
+        with self._lock:  # in the commit's section
             self._entries.append((entry, size))
             self._bytes += size
             while self._bytes > self._bytes_max:
@@ -76,13 +77,13 @@ class MemoryRecords:
 
     def rewrite(self, change: Callable[[builtins.bytes], builtins.bytes | None]) -> None:
         """Replace the payload of each entry for which ``change`` returns a new one."""
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             held = [entry for entry, _ in self._entries]
         changed: dict[int, Entry] = {}
         for old in held:
             if (new := change(old.logged() if isinstance(old.payload, bytes) else encode(old.changeset()))) is not None:
                 changed[old.position] = Entry.of(old.position, old.transaction, old.time_us, new)
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             self._entries = deque((changed.get(entry.position, entry), size) for entry, size in self._entries)
 
     def forget(self) -> None:
@@ -91,7 +92,7 @@ class MemoryRecords:
     def entries(self, after: int, upto: int) -> Iterator[Entry]:
         while after < upto:
             check_cancelled()
-            with self._lock:
+            with sections.CRITICAL, self._lock:
                 if after < self._start.position:
                     raise HistoryUnavailable(
                         f"Changes after position {after} are no longer kept in memory; the oldest are those after "
@@ -133,7 +134,7 @@ class MemoryRecords:
 
     def _mark(self, before: Callable[[Entry], bool]) -> Mark:
         """Binary-search for the last entry that satisfies ``before``, which must hold for a prefix."""
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             count = bisect.bisect_left(self._entries, True, key=lambda held: not before(held[0]))
             if not count:
                 return self._start

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import threading
 from collections import OrderedDict
 from collections.abc import Callable
 from typing import Final
+
+from memoradb.core.locks import SectionLock
 
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay
@@ -30,7 +31,7 @@ class ReplayCursor:
         self.number = number
         """The cursor's key in the history cache."""
         self._store = store
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._snapshots: OrderedDict[int, Snapshot] = OrderedDict()
         self._uses = 0
         self.is_at_rest = True

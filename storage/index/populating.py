@@ -25,6 +25,7 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import before_wait, check_cancelled, uninterrupted
 from memoradb.core.columns import Column, IntArray, concat, lift
 from memoradb.core.errors import SnapshotTooOld
+from memoradb.core.locks import SectionLock
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 
@@ -95,7 +96,7 @@ class PopulatingIndex:
         self.on_awaited: Callable[[], None] = lambda: None
         """Called when a search asks for the resumed build."""
         self._filled = threading.Event()
-        self._applying = threading.Lock()
+        self._applying = SectionLock()
         self.target = target
         self.definition = target.definition
         self.total = 0
@@ -242,7 +243,7 @@ class PopulatingIndex:
 
     def _apply_next(self, position_max: float = np.inf) -> bool:
         """Apply the oldest queued change. Return False if there is none up to ``position_max``."""
-        with uninterrupted(), self._applying:
+        with self._applying, uninterrupted():
             waiting = self._waiting
             if not waiting or waiting[0].position > position_max:
                 return False

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import sys
-import threading
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.footprint import ENTRY_BYTES
+from memoradb.core.locks import SectionLock
 
 from .postings import Held, Postings
 
@@ -23,7 +23,7 @@ class PrefixTable:
         self._keys: dict[Any, dict[Any, None]] = {}
         self._known = 0
         """The number of the dictionary's insertions that ``_keys`` has."""
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
 
     @property
     def memory_bytes(self) -> int:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from operator import call
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.locks import SectionLock
 from memoradb.core.values import Value
 
 from ..changeset import Changeset
@@ -62,7 +62,7 @@ class RebuiltIndex:
         """Whether the index has been built. Every commit asks every index."""
         self._fill: Fill | None = None
         self._run_build: RunBuild = call
-        self._filling = threading.Lock()
+        self._filling = SectionLock()
 
     @property
     def state(self) -> IndexState:
@@ -95,7 +95,7 @@ class RebuiltIndex:
             self._run_build(self._build)
 
     def _build(self) -> None:
-        with uninterrupted(), self._filling:
+        with self._filling, uninterrupted():
             if self._fill is not None:
                 slots, values = self._fill()
                 if len(slots):

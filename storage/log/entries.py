@@ -7,12 +7,12 @@ tables of the most recently used segments are kept, and that of the active segme
 from __future__ import annotations
 
 import struct
-import threading
 from array import array
 from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.errors import CorruptionError, StorageError
+from memoradb.core.locks import SectionLock
 
 from ..disk.vfs import Vfs
 from .place import place_of
@@ -83,7 +83,7 @@ class LogEntries:
     def __init__(self, vfs: Vfs, directory: str, end: Callable[[], tuple[int, int]]) -> None:
         """``end`` returns the number of the active segment and the sequence number of the last record."""
         self._vfs, self._directory, self._end = vfs, directory, end
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._begins: dict[int, tuple[int, int]] = {}
         """The sequence number and the commit index at the start of each segment."""
         self._tables: dict[int, _Table] = {}

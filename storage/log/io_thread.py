@@ -7,6 +7,7 @@ from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from typing import Final
 
+from memoradb.core import sections
 from memoradb.core.outcomes import overdue
 
 IDLE_SECONDS: Final = 0.02
@@ -28,7 +29,7 @@ class IoThread:
             was_running, self._is_running = self._is_running, True
         if not was_running:
             try:
-                threading.Thread(target=self._run, name="memoradb-io", daemon=True).start()
+                sections.OwnThread(target=self._run, name="memoradb-io").start()
             except RuntimeError:  # the system refuses another thread, or Python is exiting
                 self._run()
 

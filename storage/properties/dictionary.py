@@ -7,7 +7,6 @@ hashes and then compare the string, which costs 8 bytes per string instead of ab
 from __future__ import annotations
 
 import sys
-import threading
 import zlib
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
@@ -24,6 +23,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.encoded_strings import ENCODED_MIN, EncodedStrings
 from memoradb.core.footprint import ENTRY_BYTES
+from memoradb.core.locks import SectionLock
 from memoradb.core.pieces import HUGE, timed_slices, utf8
 
 from ..disk.section import Section
@@ -268,7 +268,7 @@ class StringDictionary:
         self._strings: Sequence[str] = strings or []
         self.string_bytes = _bytes_of(self._strings)
         self._lookup: _Lookup | None = None
-        self._building = threading.Lock()
+        self._building = SectionLock()
         self.order = StringOrder()
         self._copies: dict[int, EncodedStrings] = {}
         """Parts of the in-memory strings that were searched as bytes, by their first code."""

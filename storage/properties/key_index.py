@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core import sections
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
@@ -73,7 +74,7 @@ class KeyIndex:
         found = None if self._pending else self._levels[0].get(block)
         if found is not None:
             return found
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             self._add_pending()
             if block not in self._levels[0]:
                 self._split(columns, block >> BLOCK_BITS)
@@ -132,5 +133,5 @@ class KeyIndex:
 
     def clear(self) -> None:
         """Drop the cached blocks, after columns have lost owners."""
-        with self._lock:
+        with sections.CRITICAL, self._lock:
             self._levels = [{} for _ in range(LEVELS)]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 import weakref
 from collections import OrderedDict
 from collections.abc import Callable, Hashable
@@ -12,6 +11,7 @@ from msgspec import Struct
 
 from memoradb.core import limits
 from memoradb.core.footprint import bitmap_bytes
+from memoradb.core.locks import SectionLock
 
 from ..view import Direction, NeighbourSet
 
@@ -55,7 +55,7 @@ class HubCache:
     """The latest version that was read of each hub, evicted by LRU. Thread-safe."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._sets: OrderedDict[Hub, CachedSet] = OrderedDict()
         self._credits: OrderedDict[Hashable, float] = OrderedDict()
         self._bytes = 0

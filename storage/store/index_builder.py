@@ -22,6 +22,7 @@ from memoradb.core.errors import Cancelled, SnapshotTooOld
 from memoradb.core.forks import reset_in_children
 from memoradb.core.greenlets import Yielding
 from memoradb.core.heap import give_back_freed_memory
+from memoradb.core.locks import SectionCondition
 
 from ..background.job import Job, Policy, Step
 from ..background.supervisor import Supervisor
@@ -107,7 +108,7 @@ class IndexBuilder:
         self.memory = memory
         """Limits the number of graphs of one index that are built at once."""
         self._stopping = threading.Event()
-        self._completed = threading.Condition()
+        self._completed = SectionCondition()
         self.pace: Callable[[int], None] = lambda _: None
         """Called with the element count after each build step. It may block to throttle the build."""
         self.on_built = on_built
@@ -116,8 +117,21 @@ class IndexBuilder:
         """Called when the first use of an index has built a part that the latest checkpoint lacks."""
         reset_in_children(self)
 
-    def _after_fork(self) -> None:
-        self._completed, self._jobs, self._failed = threading.Condition(), {}, set()
+    def _after_fork(self) -> Callable[[], None] | None:
+        self._completed = SectionCondition()
+        inherited, self._jobs = self._jobs, {}
+        self._failed = set()
+        if self._supervisor.has_files or not inherited:  # the parent owns the files
+            return None
+        return partial(self._start_again, inherited)
+
+    def _start_again(self, inherited: dict[Job, Index]) -> None:
+        """In a forked child, repeat the builds that the parent's threads had begun."""
+        for job, index in inherited.items():
+            self._supervisor.remove(job)
+            if isinstance(index, PopulatingIndex):
+                self._ensure_job(index, _INDEX, partial(self._populate, index, []), 0.0)
+        self.renew()
 
     def takes(self, rows: int) -> bool:
         """Return whether an index over ``rows`` elements should be built in the background."""

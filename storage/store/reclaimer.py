@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core import sections
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.errors import CorruptionError, SnapshotTooOld
-from memoradb.core.forks import hold_during_forks
+from memoradb.core.forks import reset_in_children
 from memoradb.core.garbage import collect_all
 from memoradb.core.heap import give_back_freed_memory
 
@@ -86,25 +87,36 @@ class Reclaimer:
     """Makes the passes between checkpoints. Thread-safe."""
 
     def __init__(
-        self, store: Callable[[], GraphStore], memory: MemoryPool, lock: WriterLock, supervisor: Supervisor
+        self,
+        store: Callable[[], GraphStore],
+        memory: MemoryPool,
+        lock: WriterLock,
+        supervisor: Supervisor,
+        make_pass: Callable[[bool], None] | None,
     ) -> None:
+        """``make_pass`` is the checkpointer's, if there is one. It takes whether it may wait for a checkpoint."""
         self._store, self._memory, self._lock = store, memory, lock
-        self.make_pass: Callable[[bool], None] = self._pass_without_files
-        """Takes whether it may wait for a checkpoint. A checkpointer supplies its own."""
+        self._make_pass = make_pass or self._pass_without_files
         self.job = supervisor.add(Policy("reclaim"), self._step, waiting=self.losses)
         self._running = threading.RLock()
         self._blocked_at: int | None = None
         """The position of the reader for which the latest pass has kept much."""
         self.restart()
-        if not supervisor.has_files:  # a forked child goes on using its copy of such a database
-            hold_during_forks(self)
-
-    def _before_fork(self) -> Callable[[], None] | None:
-        # A pass that waits for this thread's writer lock is between two steps, and so leaves a whole store.
-        return self._running.release if self._running.acquire(not self._lock.is_mine()) else None
+        reset_in_children(self)
 
     def _after_fork(self) -> None:
         self._running = threading.RLock()
+
+    @contextmanager
+    def paused(self) -> Generator[None]:
+        """Wait for a running pass, and keep further ones from starting."""
+        # A pass that waits for this thread's writer lock is between two steps, and so leaves a whole store.
+        is_held = self._running.acquire(not self._lock.is_mine())
+        try:
+            yield
+        finally:
+            if is_held:
+                self._running.release()
 
     def run(self) -> None:
         """Make a pass now, unless one is running that needs the writer lock of the calling thread."""
@@ -113,7 +125,7 @@ class Reclaimer:
         if self._running.acquire(waits):
             try:
                 self.restart()
-                self.make_pass(waits)
+                self._make_pass(waits)
                 with self._lock:
                     self._memory.measure(self._store())
                 self._bytes_before = self._memory.graph_bytes
@@ -128,14 +140,15 @@ class Reclaimer:
 
     def await_pass(self) -> None:
         """Let a running pass finish, if the calling statement can give up the writer lock. Cancellable."""
-        while not self._running.acquire(timeout=0):
-            self._lock.surrender()
-            if self._lock.is_mine():
-                return
-            before_wait()
-            check_cancelled()
-            time.sleep(POLL_SECONDS)
-        self._running.release()
+        with sections.CRITICAL:
+            while not self._running.acquire(timeout=0):
+                self._lock.surrender()
+                if self._lock.is_mine():
+                    return
+                before_wait()
+                check_cancelled()
+                sections.interruptibly(time.sleep, POLL_SECONDS)
+            self._running.release()
 
     def restart(self) -> None:
         """Count losses and growth from now on."""

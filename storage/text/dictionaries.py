@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import threading
 from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Hashable, Iterable, Sequence
 from itertools import count, filterfalse
@@ -14,6 +13,7 @@ import numpy as np
 from memoradb.core.builds import build_shared
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES, value_bytes
+from memoradb.core.locks import SectionLock
 from memoradb.core.pieces import ITEMS, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
@@ -43,7 +43,7 @@ class Vocabulary(dict[str, int]):
         self._by_tail: dict[str, set[int]] = {}
         self._tails_known = 0
         """The number of terms that ``_by_tail`` covers."""
-        self._adding = threading.Lock()
+        self._adding = SectionLock()
         for some in slices(terms):
             self._add(some)
 

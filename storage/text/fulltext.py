@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from itertools import chain, filterfalse
@@ -14,6 +13,7 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.locks import SectionLock
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
@@ -61,7 +61,7 @@ class FulltextIndex:
         self._run_build: RunBuild = call
         self.on_rebuilt: Callable[[], None] = lambda: None
         """Called after a rebuild on first use, which the next checkpoint should keep."""
-        self._settling = threading.Lock()
+        self._settling = SectionLock()
 
     @property
     def state(self) -> IndexState:
@@ -275,7 +275,7 @@ class FulltextIndex:
         return self._fill is None or dump.origin == self._settings.origin
 
     def _build(self) -> None:
-        with uninterrupted(), self._settling:
+        with self._settling, uninterrupted():
             kept, fill, table = self._pending, self._fill, Table(len(self._settings.fields))
             is_current = kept is not None and self._is_current(kept)
             if kept is not None and is_current:

@@ -8,13 +8,13 @@ index builder takes these steps, and so does a search that needs the words soone
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
 from memoradb.core.columns import BoolArray
+from memoradb.core.locks import SectionLock
 
 from ..disk.section import Section
 from .segment import Segment
@@ -45,7 +45,7 @@ class WrittenWords:
         """The number of rows that the backfill has passed."""
         self._skipped = np.zeros(lacking, np.bool_)
         """The rows that were dead when the backfill passed them, so that it could not read their texts."""
-        self._filling = threading.Lock()
+        self._filling = SectionLock()
 
     @property
     def newest(self) -> Stream:

@@ -10,7 +10,6 @@ Each such conflict sends the next few transactions that begin with this statemen
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from itertools import count, islice
@@ -19,6 +18,7 @@ from typing import Final, TypeAlias
 from pyroaring import BitMap
 
 from memoradb.core.clock import Clock
+from memoradb.core.locks import SectionLock
 from memoradb.core.spaces import Spaces
 
 from ..view import Element
@@ -68,7 +68,7 @@ class Contention:
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._entries: dict[Hashable, Contended] = {}
         self._until_ns = 0
         self._numbers = count(1)

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 import msgspec
 
+from memoradb.core import sections
 from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import (
     Cancelled,
@@ -253,8 +254,8 @@ class ExplicitTransaction(Transaction):
         self.is_fresh = True
         self._timeout_ms = timeout_ms
         self._deadline_ns = deadline_ns
-        self._guard = threading.Lock()
-        """Protects state transitions. It is never held while a statement runs."""
+        self._guard = threading.RLock()
+        """Protects state transitions, which a signal handler's rollback may interrupt. No statement runs under it."""
         self._is_running = False
         self._aborted: Callable[[], MemoraDBError] | None = None
         """Builds the error that tells the owner why the transaction was rolled back."""
@@ -300,16 +301,14 @@ class ExplicitTransaction(Transaction):
         if self.overlay.base.position == engine.store.position or not self.has_changes:
             return
         changeset = self.overlay.changeset()
-        engine.writer_lock.acquire(self.check_waiting)
-        try:
-            self.check_open()  # the store may have been replaced
-            with suppress(ConstraintError):  # a later statement may still add a missing property
-                check_commit(engine.store, self, changeset)
-        except WriteConflict as conflict:
-            self.abort(partial(copy, copy(conflict)))  # the traceback of the original refers to this transaction
-            raise
-        finally:
-            engine.writer_lock.release()
+        with engine.writer_lock.held(self.check_waiting):
+            try:
+                self.check_open()  # the store may have been replaced
+                with suppress(ConstraintError):  # a later statement may still add a missing property
+                    check_commit(engine.store, self, changeset)
+            except WriteConflict as conflict:
+                self.abort(partial(copy, copy(conflict)))  # the traceback of the original refers to this transaction
+                raise
 
     def keep_lock(self) -> bool:
         return False
@@ -393,6 +392,10 @@ class ExplicitTransaction(Transaction):
         self._engine.forget(self)
 
     def commit(self, wait: bool = True) -> Committed:
+        with sections.CRITICAL:
+            return self._commit(wait)
+
+    def _commit(self, wait: bool) -> Committed:
         self.begin_statement()
         outer = None
         try:

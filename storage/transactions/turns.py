@@ -12,9 +12,10 @@ import threading
 from collections import deque
 from typing import Final
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.cancellation import CURRENT, before_wait
 from memoradb.core.clock import monotonic
+from memoradb.core.locks import SectionLock
 
 LEASE_SECONDS: Final = 0.2
 """How long an idle holder can keep the next writer waiting."""
@@ -39,7 +40,7 @@ class TurnQueue:
         self.number = number
         self.waiting = waiting
         """The ids of the waiting threads, shared by all queues of a database."""
-        self.lock = threading.Lock()
+        self.lock = SectionLock()
         self.turns: deque[Turn] = deque()
 
 
@@ -93,6 +94,10 @@ class Turn:
         if len(self.queue.waiting) >= WAITERS_MAX:
             return False
         before_wait()
+        with sections.CRITICAL:  # it pauses between the slices of the wait
+            return self._wait(goes_next)
+
+    def _wait(self, goes_next: bool) -> bool:
         queue, end = self.queue, monotonic() + WAIT_SECONDS_MAX
         try:
             queue.waiting.add(threading.get_ident())
@@ -151,6 +156,6 @@ class Turn:
 
 
 def _check_asleep() -> None:
-    signals.deliver()
+    sections.pause()
     if (cancellation := CURRENT.get()) is not None:
         cancellation.check_asleep()

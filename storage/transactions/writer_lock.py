@@ -9,12 +9,13 @@ the wait is bounded even if the holder is paused or blocked in a procedure.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from functools import partial
 from threading import get_ident
 from typing import Final
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.cancellation import before_wait
 from memoradb.core.queueing import WaitQueue
 
@@ -79,7 +80,7 @@ class WriterLock:
             nonlocal slices, seen
             if check is None:
                 return
-            signals.deliver()
+            sections.pause()
             check()
             slices += 1
             offer = self._offer.copy()
@@ -106,6 +107,29 @@ class WriterLock:
         if self._offer.pop(get_ident(), None):
             self.release()
 
+    @contextmanager
+    def held(self, check: Callable[[], None]) -> Generator[None]:
+        """Hold the lock in a critical section, after a wait that ``check`` may end."""
+        with sections.CRITICAL:
+            self.acquire(check)
+            try:
+                yield
+            finally:
+                self.release()
+
+    @contextmanager
+    def released(self) -> Generator[None]:
+        """Release the lock for a block, however often the calling thread holds it. An offered lock is given up."""
+        self.surrender()
+        depth = self._depth if self.is_mine() else 0
+        for _ in range(depth):
+            self.release()
+        try:
+            yield
+        finally:
+            for _ in range(depth):
+                self.acquire()
+
     def keep(self) -> bool:
         """Withdraw the calling thread's offer, if any. Return whether it holds the lock."""
         me = get_ident()
@@ -123,7 +147,14 @@ class WriterLock:
                 self.queue.wake()
 
     def __enter__(self) -> None:
-        self.acquire()
+        """Hold the lock for maintenance, in a critical section."""
+        sections.CRITICAL.__enter__()
+        try:
+            self.acquire()
+        except BaseException:  # a repeated Ctrl-C
+            sections.CRITICAL.__exit__()
+            raise
 
     def __exit__(self, *_: object) -> None:
         self.release()
+        sections.CRITICAL.__exit__()

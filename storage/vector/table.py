@@ -18,7 +18,6 @@ with a ``renumbered`` table. Searches that have begun finish with the old one.
 from __future__ import annotations
 
 import itertools
-import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain, pairwise
@@ -35,6 +34,7 @@ from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.hnsw import Settings, can_build_graphs, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
+from memoradb.core.locks import SectionLock
 
 from ..disk.section import Section
 from ..graph.bitmaps import contained
@@ -123,7 +123,7 @@ class VectorTable:
         """Rows sealed since the last checkpoint."""
         self._pending: tuple[dict[str, Section], str] | None = None
         """The checkpoint sections that are still to be loaded, and their prefix."""
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         """Held briefly to replace ``_encoded``."""
 
     @property

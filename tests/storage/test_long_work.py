@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 import pytest
 
+from memoradb.core import sections
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import Cancelled, ConstraintError
@@ -97,7 +98,7 @@ def test_a_paused_replay_blocks_no_other(db: Database) -> None:
     seen: list[int] = []
 
     def read() -> None:
-        if db.storage.history._advancing:
+        if db.storage.history._replays._running:
             seen.append(elsewhere(db.storage.history.at, 3).node_count())
 
     db.execute("AS OF TRANSACTION 11 MATCH (n) RETURN count(n)", options=Options(cancellation=Hook(read)))
@@ -128,7 +129,7 @@ def test_no_writer_outruns_a_background_build(db: Database, text: str, monkeypat
     gate, catch_up, starts = Gate(db.storage), PopulatingIndex.catch_up, count(10_000, 100)
 
     def beside_a_writer(index: PopulatingIndex, *arguments: int) -> None:
-        db.execute(ADD, {"a": next(starts)})
+        sections.outside(db.execute, ADD, {"a": next(starts)})
         catch_up(index, *arguments)
 
     monkeypatch.setattr(PopulatingIndex, "catch_up", beside_a_writer)

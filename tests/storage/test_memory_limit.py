@@ -147,7 +147,7 @@ def test_the_door_takes_a_limit_and_a_statement_beyond_it_changes_nothing() -> N
 
 
 def test_operators_of_all_statements_share_what_the_graph_leaves():
-    pool = MemoryPool(100 * MIB)
+    pool = MemoryPool(100 * MIB, measure_now=lambda: None, reclaim_now=lambda: None)
     first, second = pool.working(), pool.working()
     room = second.room_bytes
     first.resize(30 * MIB)
@@ -192,7 +192,7 @@ def test_values_that_cannot_spill_count_against_the_limit_unless_the_system_know
 
 def test_statements_share_the_limit_and_make_sorts_spill_earlier(monkeypatch):
     monkeypatch.setattr("memoradb.storage.memory_limit.private_bytes", lambda: None)
-    pool = MemoryPool(100)
+    pool = MemoryPool(100, measure_now=lambda: None, reclaim_now=lambda: None)
     first, second, room = pool.statement(), pool.statement(), pool.working().room_bytes
     first.grow(60, 0)
     assert pool.working().room_bytes == room - 60

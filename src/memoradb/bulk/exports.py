@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
+from memoradb.core import sections
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.extras import import_extra
 from memoradb.core.values import Value
@@ -43,6 +44,7 @@ class Exports:
         """Run a statement; see ``Database.execute``."""
         raise NotImplementedError
 
+    @sections.enters
     @forwarded
     def export_csv(
         self,
@@ -82,6 +84,7 @@ class Exports:
 
         return CsvExport(self._selection(query, parameters, transaction), progress).write(self._outside(directory))
 
+    @sections.enters
     @forwarded
     def export_parquet(
         self,
@@ -99,6 +102,7 @@ class Exports:
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "parquet").write(self._outside(directory))
 
+    @sections.enters
     @forwarded
     def export_arrow(
         self,
@@ -116,6 +120,7 @@ class Exports:
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "arrow").write(self._outside(directory))
 
+    @sections.enters
     @forwarded
     def export_jsonl(
         self,
@@ -136,6 +141,7 @@ class Exports:
 
         return export_jsonl(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
+    @sections.enters
     @forwarded
     def export_graphml(
         self,
@@ -157,6 +163,7 @@ class Exports:
 
         return export_graphml(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
+    @sections.enters
     @forwarded
     def export_tables(
         self, directory: PathLike, *, spaces: str | Iterable[str] | None = None, progress: Report = None

@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.array_sets import is_in
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, IntArray
@@ -239,7 +239,7 @@ class GraphImport:
     def _finish(self, marks: list[str]) -> None:
         done = self._done
         done.finished = True
-        with signals.held(), self._engine.begin(exclusive=True) as transaction:
+        with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             transaction.view.put_note(self._name, done.note())
             for name in self._unfinished():
                 transaction.view.put_note(name, None)
@@ -303,7 +303,7 @@ class GraphImport:
             return np.zeros(rows.count, np.int64)
         found: list[IntArray] = [np.zeros(0, np.int64)]
         runs: list[list[int]] = []
-        with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
+        with _Located(rows), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             view = transaction.view
             for labels, at in groups:
                 columns = _of_rows(rows.columns, at)
@@ -342,7 +342,7 @@ class GraphImport:
         if self._is_dry_run:
             done.relationships += rows.count
             return
-        with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
+        with _Located(rows), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             view = transaction.view
             ends = view.slots_of_ids(Element.NODE, sources), view.slots_of_ids(Element.NODE, targets)
             if rows.count and min(int(ends[0].min()), int(ends[1].min())) < 0:

@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, cast
 
+from memoradb.core import sections
 from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.values import Value
 
@@ -57,6 +58,7 @@ def _committing(method: Method) -> Method:
     """Decorate an import, which commits by itself even inside a transaction's block."""
 
     @wraps(method)
+    @sections.enters
     def run(self: Imports, *arguments: Any, **named: Any) -> Any:
         with self._importing():
             return method(self, *arguments, **named)

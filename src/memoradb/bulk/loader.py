@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import (
     ArgumentError,
@@ -95,7 +95,7 @@ class BulkLoader:
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         """Commit one part of nodes and return their ids."""
         try:
-            with signals.held(), self._engine.begin(exclusive=True) as transaction:
+            with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
                 with _rows_in_errors(columns, first_row):
                     slots = transaction.view.create_nodes(rows, labels, columns)
                 ids = transaction.view.ids(Element.NODE, slots)
@@ -153,7 +153,7 @@ class BulkLoader:
             if same and index.kind.is_unique:
                 return None
         definition = IndexDefinition(f"unique_{label}_{key}", IndexKind.UNIQUE, Element.NODE, (label,), (key,))
-        with signals.held(), self._engine.begin(exclusive=True) as transaction:
+        with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             transaction.view.create_index(definition)
             transaction.commit()
         return definition.name
@@ -243,7 +243,7 @@ class BulkLoader:
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
         """Commit one part of relationships."""
-        with signals.held(), self._engine.begin(exclusive=True) as transaction:
+        with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             sources = _slots(transaction, from_ids, first_row)
             targets = _slots(transaction, to_ids, first_row)
             with _rows_in_errors(properties, first_row):

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.errors import ConfigurationError
 from memoradb.storage.engine import Engine
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
@@ -128,7 +128,7 @@ def _create_indexes(engine: Engine, keys: Sequence[tuple[str, str]]) -> None:
     """Index some keys. These are no constraints, so the same rows can still be imported again."""
     if not (missing := _unindexed(engine, keys)):
         return
-    with signals.held(), engine.begin(exclusive=True) as transaction:
+    with sections.CRITICAL, engine.begin(exclusive=True) as transaction:
         taken = {index.name for index in transaction.view.indexes()}
         for label, key in missing:
             name = f"key_{label}_{key}"

@@ -22,7 +22,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, MembershipRefused, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
-from memoradb.core.signals import ready_to_hold
+from memoradb.core.sections import ready_to_hold
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
 from memoradb.server.log_queue import STDOUT

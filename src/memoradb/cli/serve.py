@@ -23,7 +23,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
-from memoradb.core.signals import ready_to_hold
+from memoradb.core.sections import ready_to_hold
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following

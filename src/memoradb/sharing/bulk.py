@@ -16,9 +16,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from memoradb.core import sections
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ArgumentError, OutcomeUnknown
+from memoradb.core.signals import is_from_handler
 from memoradb.database import Database
 
 from .attach import attach
@@ -134,7 +136,9 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
             try:
                 if not (piece := holder.recv(1 << 16)):
                     break
-            except TimeoutError:
+            except TimeoutError as error:
+                if is_from_handler(error):
+                    raise
                 watch()
             else:
                 call.receive(piece)
@@ -161,4 +165,6 @@ async def serve(call: Running) -> dict[str, Any]:
 
     if not (operation := call.arguments.pop("operation").removesuffix(_WITH_PLAN)).startswith("export_"):
         call.endpoint.route.check_writes_here()
-    return await call.session.call(partial(run, call.endpoint.core.database, operation, call.arguments, report))
+    return await call.session.call(
+        partial(sections.outside, run, call.endpoint.core.database, operation, call.arguments, report)
+    )

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core import sections
 from memoradb.core.forks import keep_from_children
 
 from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
@@ -72,7 +73,7 @@ class Door:
             self._listener.listen(BACKLOG)
             self._port = self._listener.getsockname()[1]
             keep_from_children(self)
-            threading.Thread(target=self._wait, name="memoradb-door", daemon=True).start()
+            sections.OwnThread(target=self._wait, name="memoradb-door").start()
         self.note = note(self._port, self._secret) + "\nbackground yes" * is_background
         """The text to write to the directory's lock file."""
 
@@ -84,11 +85,11 @@ class Door:
         if self._waiting and not self._is_background:  # that has no busy thread, and a hook needs little of it
             from .ready import get_ready
 
-            get_ready()
+            sections.outside(get_ready)
         with self._state:
             self._database = database
             self._state.notify_all()
-        threading.Thread(target=self._keep, args=(keep_lock, seconds), name="memoradb-lock", daemon=True).start()
+        sections.OwnThread(target=self._keep, args=(keep_lock, seconds), name="memoradb-lock").start()
 
     @property
     def has_first_hook(self) -> bool:
@@ -150,7 +151,7 @@ class Door:
                 self._listener.close()
                 return
             try:
-                threading.Thread(target=self._greet, args=(descriptor,), name="memoradb-visitor", daemon=True).start()
+                sections.OwnThread(target=self._greet, args=(descriptor,), name="memoradb-visitor").start()
             except RuntimeError:  # no further thread can start; the joiner tries again
                 _socket.close(descriptor)
                 self._strangers.release()

@@ -18,8 +18,10 @@ from weakref import WeakValueDictionary, ref
 from msgspec import structs
 
 from memoradb.backend import Backend, ForwardingBackend, Settings
+from memoradb.core import sections
 from memoradb.core.finalizers import when_dropped
 from memoradb.core.forks import reset_in_children
+from memoradb.core.locks import SectionLock
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database
@@ -47,22 +49,25 @@ class _Directory:
     def __init__(self) -> None:
         self.lock = threading.RLock()
         self.shared: SharedDatabase | None = None
+        self.is_opening = False
+        """Whether the holder of the lock is opening or joining the directory."""
         reset_in_children(self)
 
     def _after_fork(self) -> None:
         self.lock = threading.RLock()
+        self.is_opening = False
 
 
 class _Directories:
     """The directories that this process has open, or is opening."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._by_path = WeakValueDictionary[str, _Directory]()
         reset_in_children(self)
 
     def _after_fork(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
 
     def at(self, path: str) -> _Directory:
         real_path = os.path.normcase(os.path.realpath(path))
@@ -91,14 +96,14 @@ class SharedDatabase:
 
     def close_if_unused(self, is_dropped: bool = False) -> None:
         """Close the database unless it has a handle."""
-        with self._directory.lock:
+        with sections.CRITICAL, self._directory.lock:
             if not self.handles:
                 if self._directory.shared is self:
                     self._directory.shared = None
                 backend = self.database.backend
                 if is_dropped and not backend.role and (checkpointer := backend.local().storage.checkpointer):
                     checkpointer.is_abandoned = True
-                self.database.close()
+                self.database.backend.close()
 
 
 def _inode(path: str) -> tuple[int, int] | None:
@@ -123,19 +128,27 @@ def open_handle(
     """
     directory = _directories.at(path)
     with directory.lock:
-        if (shared := directory.shared) is not None:
-            shared.close_if_unused()  # its last handle may have been dropped a moment ago, and its settings with it
-        if shared is not None and shared is directory.shared and shared.is_at(path):
-            check()
-            return Handle(shared, path, imports, settings)
-        database = open_first()
+        if directory.is_opening:
+            raise sections.refusal("the opening of the same directory")
+        database = None
         try:
+            with sections.CRITICAL:  # or a finalizer could close the last other handle before the new one counts
+                if (shared := directory.shared) is not None:
+                    shared.close_if_unused()  # its last handle may have just been dropped, and its settings with it
+                if shared is not None and shared is directory.shared and shared.is_at(path):
+                    check()
+                    return Handle(shared, path, imports, settings)
+                directory.is_opening = True
+            database = open_first()
             shared = directory.shared = SharedDatabase(directory, path, database, imports)
             return Handle(shared, path, imports, settings)
         except BaseException:  # such as Ctrl-C
-            directory.shared = None
-            database.close()
+            if database is not None:
+                directory.shared = None
+                database.close()
             raise
+        finally:
+            directory.is_opening = False
 
 
 class Handle(Database):

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.lock_file import read_holder
 from memoradb.core.version import __version__
 
@@ -65,7 +65,7 @@ def holder_of(directory: str) -> Holder | None:
     Raises:
         OSError: the lock file cannot be read.
     """
-    with signals.held():  # the test takes the lock for a moment, and Ctrl-C must not leave it taken
+    with sections.CRITICAL:  # the test takes the lock for a moment, and Ctrl-C must not leave it taken
         text = read_holder(os.path.join(directory, "lock"))
     return None if text is None else parse(text)
 

@@ -14,6 +14,7 @@ from weakref import WeakSet
 from msgspec import structs
 
 from memoradb.backend import Backend
+from memoradb.core import sections
 from memoradb.core.clock import Clock, monotonic
 from memoradb.core.errors import (
     ConnectionLost,
@@ -117,8 +118,8 @@ class JoinedBackend(RemoteBackend):
         self._imports = imports
         """Those of the requests that have none of their own."""
         self.clock, self.random = clock, random
-        self._lock = threading.Lock()
-        """Guards the takeover."""
+        self._lock = threading.RLock()
+        """Guards the takeover. A signal handler may make a request while its thread waits for a holder."""
         self._own: LocalBackend | None = None
         """The back end after a takeover, for the calls and transactions that began before it."""
         self.pool = Pool[HolderClient]()
@@ -130,7 +131,7 @@ class JoinedBackend(RemoteBackend):
                 self.pool.give_back(self.pool.add(HolderClient(connection, imports)))
 
     def after_fork(self, database: Database) -> None:
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self.pool.reset()
 
     # --- connections and failover
@@ -152,11 +153,17 @@ class JoinedBackend(RemoteBackend):
                     return client
                 client.close()
             await_member(self._directory)
-            found = attach(self._directory, "wire", self._open_here, limit_ms)
+            found = attach(self._directory, "wire", self._take_over, limit_ms)
             if isinstance(found, Database):
-                self.database.backend = self._own = found.backend.local()
-                return self._own
+                return found.backend.local()
         return self.pool.add(HolderClient(found, imports, limit_ms))
+
+    def _take_over(self) -> Database:
+        with sections.CRITICAL:  # a handler's request would wait for the directory that this thread is opening
+            self.check_open()
+            own = self._open_here()
+            self.database.backend = self._own = own.backend.local()
+        return own
 
     def _return(self, client: HolderClient) -> None:
         """Return a connection to the pool unless a transaction has it, or close it if it is no longer usable."""

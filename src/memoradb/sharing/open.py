@@ -12,7 +12,7 @@ from weakref import WeakSet
 
 from memoradb import database
 from memoradb.backend import Settings
-from memoradb.core import signals
+from memoradb.core import sections
 from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 _holders: Final[WeakSet[Database]] = WeakSet()
 
 
+@sections.enters
 def open(
     path: str | os.PathLike[str] | None = None,
     *,
@@ -150,7 +151,8 @@ def _slow_statement_log(slow_ms: float | None) -> Callable[[str, int], None] | N
 def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any], own: Settings) -> Database:
     """``settings`` are for the engine, and ``own`` for this handle alone."""
     if path is None:
-        return database.open_here(None, **settings, settings=own)
+        with sections.CRITICAL:  # one for all its locks
+            return database.open_here(None, **settings, settings=own)
     where = os.fspath(path)
     if where == "":
         raise ConfigurationError("The path of a database must not be empty.", hint="None opens one in memory.")
@@ -254,7 +256,7 @@ def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | No
     door = held = None
     is_new = not Path(directory, "memoradb.json").exists()
     try:
-        with signals.held():  # otherwise Ctrl-C could leave the directory locked by a database that nobody can close
+        with sections.CRITICAL:  # otherwise Ctrl-C could leave the directory locked by a database that nobody can close
             door, lock = (claim.door, claim.lock) if claim else (Door(), None)
             door.older = OlderPrograms(directory)
             opener = Engine.open_read_only if lock is None and is_read_only(directory) else Engine.open
@@ -269,7 +271,7 @@ def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | No
             door.open(held, held.storage.keep_lock, keeping_seconds)
     except BaseException:
         if held is not None:
-            held.close()
+            held.backend.close()
         elif claim:
             claim.release()
         elif door:
@@ -287,7 +289,7 @@ def _take_machine_zone(held: Database, directory: str) -> None:
             from memoradb.memory.local_time import machine_zone, set_zone
 
             if zone := machine_zone():
-                set_zone(held.execute, zone)
+                sections.outside(set_zone, held.execute, zone)
 
 
 def _join_parent(parent: LocalBackend, directory: str, settings: Mapping[str, Any], inherited: Database) -> None:

@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
+from memoradb.core import sections
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import DatabaseClosed
 from memoradb.memql.past import CatchUp
@@ -119,7 +120,7 @@ class Arrivals:
         """Return the look that is running, or else ask for one."""
         with self._asked:
             if not self._has_worker:
-                threading.Thread(target=self._work, name="memoradb-arrivals", daemon=True).start()
+                sections.OwnThread(target=self._work, name="memoradb-arrivals").start()
                 self._has_worker = True
             self._look = self._look or _Look()
             self._asked.notify()

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.locks import SectionLock
 from memoradb.storage.background.job import Policy
 from memoradb.storage.erasure.register import Copy, Kind
 
@@ -35,7 +35,7 @@ class Background:
     def __init__(self, storage: Engine, layer: Callable[[], MemoryLayer]) -> None:
         self._storage, self._layer = storage, layer
         self._syncer: Syncer | None = None
-        self._lock = threading.Lock()
+        self._lock = SectionLock()
         self._is_started = False
         policy = Policy("sync", (PAUSE_SECONDS, REMOTE_SECONDS), is_awaited=False)
         self._job = storage.supervisor.add(policy, self._step, waiting=self._count_unsent)

@@ -6,7 +6,7 @@ import pytest
 
 import memoradb
 from memoradb.core.origin import Origin
-from memoradb.core.signals import ready_to_hold
+from memoradb.core.sections import ready_to_hold
 from memoradb.memql.options import Options
 from tests.memql.work import calls
 

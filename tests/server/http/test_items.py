@@ -8,6 +8,7 @@ import pytest
 
 from memoradb.server import items
 from memoradb.server.core import SessionCore
+from tests.backends import in_another_thread
 from tests.server.served import Served, serve
 
 PREFIX = "/api/v1"
@@ -242,7 +243,7 @@ def test_a_search_shows_one_snapshot(api: Served, monkeypatch: pytest.MonkeyPatc
 
     def overtaken(*arguments: Any, **options: Any) -> Any:
         result = execute(*arguments, **options)
-        api.database.execute("MATCH (n {id: 1}) DETACH DELETE n")
+        in_another_thread(api.database.execute, "MATCH (n {id: 1}) DETACH DELETE n")
         return result
 
     monkeypatch.setattr(SessionCore, "execute", overtaken)

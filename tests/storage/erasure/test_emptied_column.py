@@ -2,6 +2,7 @@
 
 import memoradb
 from memoradb.storage.checkpoint import checkpointer
+from tests.backends import in_another_thread
 
 
 def test_a_column_may_get_its_first_string_during_a_checkpoint(tmp_path, monkeypatch):
@@ -9,7 +10,7 @@ def test_a_column_may_get_its_first_string_during_a_checkpoint(tmp_path, monkeyp
 
     def write_first(*arguments):
         monkeypatch.setattr(checkpointer, "installing", installing)
-        db.execute("CREATE ({name: 'Bo'})")
+        in_another_thread(db.execute, "CREATE ({name: 'Bo'})")
         return installing(*arguments)
 
     with memoradb.open(tmp_path / "store") as db:

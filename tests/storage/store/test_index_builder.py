@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 import memoradb
+from memoradb.core import sections
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import DeadlineExceeded, SchemaError
 from memoradb.core.hnsw import Usearch
@@ -185,8 +186,8 @@ def test_recovery_leaves_even_a_small_full_text_index_to_the_background(
         assert isinstance(db.storage.store.indexes["memory_text"], PopulatingIndex)
         with db.storage.writer_lock:  # keeps the placeholder in place
             opened.set()
-            assert db.memory.recall("tea")[0].content == "Ada likes green tea"
-            db.memory.store("Ada likes black tea")
+            assert sections.outside(db.memory.recall, "tea")[0].content == "Ada likes green tea"
+            sections.outside(db.memory.store, "Ada likes black tea")
         assert db.memory.recall("black")[0].content == "Ada likes black tea"
 
 
