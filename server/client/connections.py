@@ -10,6 +10,7 @@ from typing import Any
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import MemoraDBError, ProtocolError
 from memoradb.core.forks import keep_from_children
+from memoradb.core.signals import is_from_handler
 
 
 def dial(host: str, port: int, timeout: float) -> socket.socket:
@@ -21,6 +22,8 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
     try:
         connection = socket.create_connection((host, port), timeout=timeout)
     except OSError as error:
+        if is_from_handler(error):
+            raise
         raise no_answer(f"No server answers at {host}:{port}: {error}.") from error
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     keep_from_children(connection)
@@ -49,8 +52,8 @@ class Patient:
         while True:
             try:
                 return call(*arguments)
-            except TimeoutError:
-                if self._probe is None or monotonic() > end:
+            except TimeoutError as error:
+                if self._probe is None or is_from_handler(error) or monotonic() > end:
                     raise
             try:
                 self._probe()
@@ -102,7 +105,9 @@ def send_patiently(connection: socket.socket, data: bytes, watch: Callable[[], N
     while rest:
         try:
             rest = rest[connection.send(rest) :]
-        except TimeoutError:
+        except TimeoutError as error:
+            if is_from_handler(error):
+                raise
             watch()
 
 
@@ -112,11 +117,14 @@ def is_dropped(connection: socket.socket) -> bool:
         return True
     timeout = connection.gettimeout()
     try:
-        connection.setblocking(False)
-        return not connection.recv(1, socket.MSG_PEEK)
+        try:
+            connection.setblocking(False)
+            return not connection.recv(1, socket.MSG_PEEK)
+        finally:
+            connection.settimeout(timeout)  # this fails, too, if the client has been closed meanwhile
     except BlockingIOError:
         return False
-    except OSError:
+    except OSError as error:
+        if is_from_handler(error):
+            raise
         return True
-    finally:
-        connection.settimeout(timeout)

@@ -22,6 +22,7 @@ from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.outcomes import in_doubt
+from memoradb.core.signals import is_from_handler
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
@@ -170,6 +171,8 @@ class HttpConnection(RoutedConnection):
             return response.status, response.headers.get("Content-Type", ""), response.read()
         except (OSError, http.client.HTTPException) as error:
             self._disconnect()
+            if is_from_handler(error):
+                raise
             raise self._unreachable(error) from error
         except BaseException:  # after Ctrl-C, the pending response would be mistaken for the next one
             self._disconnect()

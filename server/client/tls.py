@@ -8,6 +8,7 @@ from typing import Any, cast
 
 from memoradb.core.errors import ConfigurationError, ProtocolError
 from memoradb.core.forks import keep_from_children
+from memoradb.core.signals import is_from_handler
 
 from .connections import Patient, dial
 
@@ -61,6 +62,8 @@ def dial_tls(host: str, port: int, timeout: float, context: ssl.SSLContext) -> T
             message = f"The certificate of {host}:{port} is refused: {error.verify_message.rstrip('.')}."
             raise ProtocolError(message, hint=hint) from error
         except OSError as error:
+            if is_from_handler(error):
+                raise
             hint = "If the server has no certificate, use http:// or memoradb://."
             raise ProtocolError(f"{host}:{port} does not answer in TLS: {error}.", hint=hint) from error
     keep_from_children(secure)

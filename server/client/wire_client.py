@@ -21,6 +21,7 @@ from memoradb.core.errors import (
     TransactionLost,
 )
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.signals import is_from_handler
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
@@ -260,6 +261,9 @@ class WireConnection(RoutedConnection):
         try:
             send_patiently(self._socket, frame, self._on_timeout)
         except OSError as error:
+            if is_from_handler(error):
+                self._socket.close()
+                raise
             # If the server rejected us, it sent the reason before closing the connection.
             try:
                 refusal = self._receive()
@@ -281,7 +285,9 @@ class WireConnection(RoutedConnection):
                 try:
                     # Unlike an assignment, this lets no signal handler run between receiving the bytes and noting them.
                     taken.extend(map(self._socket.recv, (1 << 16,)))
-                except TimeoutError:
+                except TimeoutError as error:
+                    if is_from_handler(error):
+                        raise
                     self._on_timeout()
                     continue
                 self._ticks = 0
@@ -291,6 +297,8 @@ class WireConnection(RoutedConnection):
                 self._waiting = [from_frame(f) for f in self._decoder.receive(taken[0])]
                 taken.clear()
         except OSError as error:
+            if is_from_handler(error):  # like Ctrl-C, it cancels the request
+                raise
             self._socket.close()
             raise ConnectionLost(f"The connection is gone: {error}.") from error
         except ProtocolError as error:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from memoradb.core.clock import monotonic
 from memoradb.core.forks import keep_from_children
+from memoradb.core.signals import is_from_handler
 from memoradb.core.version import __version__, peer_problem
 
 from .door import GREETING_SECONDS, LOOPBACK
@@ -110,8 +111,10 @@ def ask(holder: Holder, protocol: str, limit_ms: int | None = None) -> tuple[Con
         wanted = {"protocol": protocol, "pid": str(os.getpid()), "version": __version__}
         converse(connection, join(holder.secret, os.urandom(NONCE_BYTES), wanted), seconds, check)
         told = converse(connection, answer(), OPENING_SECONDS, check)
-    except TimeoutError:
+    except TimeoutError as error:
         connection.close()
+        if is_from_handler(error):
+            raise
         raise _no_answer() from None
     except (OSError, Stranger) as error:  # the holder has just exited
         connection.close()
@@ -133,7 +136,9 @@ def _connect(holder: Holder, seconds: float) -> Connection | None:
             keep_from_children(connection := stack.enter_context(Connection(holder)))
             connection.settimeout(seconds)
             connection.connect((LOOPBACK, holder.port))
-        except TimeoutError:
+        except TimeoutError as error:
+            if is_from_handler(error):
+                raise
             _check_running(holder.pid)
             return None
         except OSError as error:

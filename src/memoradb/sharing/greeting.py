@@ -15,7 +15,9 @@ over a socket.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Generator, Mapping
+from importlib import import_module
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 from memoradb.core.clock import monotonic
@@ -44,7 +46,12 @@ class Stranger(Exception):
 def _proof(secret: str, role: bytes, joiners: bytes, holders: bytes) -> bytes:
     import hmac  # lazily, since every holder loads this module
 
-    return hmac.digest(secret.encode(), role + joiners + holders, "sha256")
+    # Python's own SHA-256 has no locks. A forked child can inherit OpenSSL's while another thread holds them.
+    try:
+        sha256 = import_module("_sha2" if sys.version_info >= (3, 12) else "_sha256").sha256
+    except ImportError:  # some builds leave it out
+        sha256 = "sha256"
+    return hmac.new(secret.encode(), role + joiners + holders, sha256).digest()
 
 
 def _proves(given: bytes, expected: bytes) -> bool:
@@ -134,8 +141,10 @@ def converse(
                 connection.settimeout(TICK_SECONDS)
                 try:
                     piece = connection.recv(step - len(given))
-                except TimeoutError:
-                    if monotonic() > end:
+                except TimeoutError as error:
+                    from memoradb.core.signals import is_from_handler  # a hook's start does without its imports
+
+                    if monotonic() > end or is_from_handler(error):
                         raise
                     while_waiting()
                     continue
