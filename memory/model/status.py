@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.values import Element
 
 from ..local_time import has_passed
-from ..schema import CURRENT, IS_MEMORY
+from ..schema import CURRENT
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 _IS_CURRENT: Final = f"m.status IN {list(CURRENT)}"
 _HAS_EXPIRED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND {_IS_CURRENT}"
 _HAS_PASSED: Final = "coalesce(m.valid_to <= datetime(), false)"
-_LACKS_STATUS: Final = f"m.status IS NULL AND {IS_MEMORY}"
+_LACKS_STATUS: Final = "m.status IS NULL AND m.id >= '' AND m.content >= ''"
+"""A memory without a status. Another program's node has no strings there, so those comparisons are null."""
 
 # NumPy and the storage are imported inside the functions: code that only reads the declarations does not need them.
 
