@@ -47,6 +47,7 @@ from .exec.runtime.profile import Profile
 from .exec.runtime.spill import Place
 from .exec.runtime.traversal import unweighted
 from .exec.subqueries.in_transactions import STAGE_OUTPUT, InTransactions
+from .exec.subqueries.independence import STATEMENT_STATE
 from .execution import Execution
 from .kernels.compile import compile_expression
 from .optimize.planner import plan
@@ -77,6 +78,7 @@ class BatchedRun:
         self._plan = prepared.plan
         self._schema_version = schema_version
         self._stages = _stages(self._plan.root)
+        self._attempts_state: dict[object, object] = {}
         self._profile = Profile(perf_counter_ns) if self._plan.logical.mode is StatementMode.PROFILE else None
         self._origin = options.origin
         if options.answer is not None:
@@ -138,6 +140,7 @@ class BatchedRun:
         context = self._engine.context(view, self._parameters, options, overlay, self._profile, self._reader)
         del view  # a snapshot retains the undo of all later commits
         context.parameter_columns = self._plan.parameter_columns_for(self._parameters, options.is_subquery)
+        context.memo[STATEMENT_STATE] = self._attempts_state
         context.position, context.memo[STAGE_OUTPUT] = self._engine.storage.position, self._replay
         if self._reader is not None:
             context.now_ns = self._reader.now_ns

@@ -27,7 +27,7 @@ from ..strategies.queries import Query
 from . import forum
 from .conditions import PLAIN, WHOLE_SET, Sample
 from .costly_names import costly_name_spellings
-from .loads import ROW_BY_ROW, SETUP, load_spellings
+from .loads import SETUP, load_spellings
 from .questions import COLLECTED, Question
 from .stopwatch import Stopwatch, Timing, Way
 
@@ -46,7 +46,7 @@ SPELLINGS_EVERY, LOADS_EVERY = 4, 40
 COSTLY_NAMES_EVERY: Final = 19
 """One statement of this many has a costly name behind a subquery. A prime, so that it rarely displaces the others."""
 
-ACCEPTED: Final = (WHOLE_SET, COLLECTED, ROW_BY_ROW)
+ACCEPTED: Final = (WHOLE_SET, COLLECTED)
 """The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
 
 COMPILED: Final = "compiled"

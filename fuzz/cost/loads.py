@@ -16,8 +16,6 @@ SETUP: Final = (
 )
 """The graph to which a load is applied."""
 
-ROW_BY_ROW: Final = "a body that runs row by row"
-
 
 class Body(NamedTuple):
     """The clauses for one row. No row depends on another, so every wrapper gives the same graph."""
@@ -25,11 +23,10 @@ class Body(NamedTuple):
     text: str
     only_updates: bool = True
     """Whether FOREACH can hold it."""
-    is_batched: bool = True
-    """False if the engine cannot show that its rows are independent, as the manual's page on tuning says."""
 
 
 _MERGED: Final = "MERGE (n:Item {id: row.id})"
+_FOUND: Final = "MATCH (n:Item {id: row.id})"
 _OWNED: Final = "MERGE (o:Owner {id: row.owner}) MERGE (n)-[:OF]->(o)"
 BODIES: Final = (
     Body("CREATE (n:Log) SET n = row.values"),
@@ -39,13 +36,21 @@ BODIES: Final = (
     Body(f"{_MERGED} SET n.embedding = row.embedding"),
     Body(f"{_MERGED} FOREACH (owner IN row.owners | MERGE (o:Owner {{id: owner}}) MERGE (n)-[:OF]->(o))"),
     Body("MATCH (n:Item {id: row.id}), (o:Owner {id: row.owner}) CREATE (n)-[:SOLD]->(o)", only_updates=False),
-    Body("MATCH (n:Item {id: row.id}) DETACH DELETE n", only_updates=False, is_batched=False),
-    Body(f"{_MERGED} SET n.marks = [mark IN n.marks WHERE mark <> row.owner] + row.owner {_OWNED}", is_batched=False),
+    Body(f"{_FOUND} DETACH DELETE n", only_updates=False),
+    Body(f"{_MERGED} SET n.marks = [mark IN n.marks WHERE mark <> row.owner] + row.owner {_OWNED}"),
     Body(
         f"{_MERGED} WITH n, row CALL db.create.setNodeVectorProperty(n, 'embedding', row.embedding) "
         "SET n += row.values",
         only_updates=False,
     ),
+    Body(
+        f"{_MERGED} WITH n, row CALL apoc.create.addLabels(n, [row.label]) YIELD node SET n.seen = 1",
+        only_updates=False,
+    ),
+    Body(f"{_FOUND} WHERE coalesce(n.price, 0) < row.values.price SET n.price = row.values.price", only_updates=False),
+    Body("WITH row WHERE NOT EXISTS { (:Item {id: row.id}) } CREATE (:Item {id: row.id})", only_updates=False),
+    Body(f"{_FOUND} MATCH (n)-[old:OF]->(o) DELETE old CREATE (n)-[:WAS_OF]->(o)", only_updates=False),
+    Body(f"{_FOUND} MATCH (n)-[:OF]->(o) WITH n, sum(o.id) AS total SET n.total = total", only_updates=False),
 )
 
 
@@ -59,7 +64,6 @@ def load_spellings(draw: Draw, scale: float = 1.0) -> dict[str, Query]:
     }
     if body.only_updates:
         texts["in FOREACH"] = f"FOREACH (row IN $rows | {body.text})"
-    texts = {name if body.is_batched else f"{name}, {ROW_BY_ROW}": text for name, text in texts.items()}
     rows = [_row(draw, number) for number in range(count)]
     texts = {PLAIN: f"UNWIND $rows AS row {body.text}", **texts}
     return {name: Query(text, {"rows": rows}, writes=True) for name, text in texts.items()}
@@ -70,6 +74,7 @@ def _row(draw: Draw, number: int) -> dict[str, object]:
     return {
         "id": number,
         "owner": owner,
+        "label": f"Kind{number % 5}",
         "owners": [owner, owner + 1],
         "values": {"name": f"Item {number}", "price": draw.integer(1, 99)},
         "embedding": [draw.integer(1, 64) / 64 for _ in range(16)],

@@ -1,4 +1,4 @@
-"""Plan the SET items of a subquery to run after all its other clauses (``exec.writes.speculation``)."""
+"""Plan the SET items of a subquery to run after all its other clauses (``exec.writes.logged_updates``)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 
 from ..exec.writes.deferred import DeferredUpdate, Guard, Shape
-from ..exec.writes.speculation import Step
+from ..exec.writes.logged_updates import Step
 from ..exec.writes.update import compile_items, simultaneous_items
 from ..kernels.compile import compile_expression
 from ..plan import expr as e

@@ -104,10 +104,10 @@ from .sets import sites
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
     from ..exec.subqueries.by_names import Names
-    from ..exec.subqueries.independence import Independence
     from .row_names import NameTest
     from .sets.planning import Leaf
     from .sharing import OuterRows
+    from .update_bodies import Body
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -568,9 +568,10 @@ class PhysicalPlanner:
             outer_rows=sharing.OuterRows(_rows(outer), context.runs, outer) if self._may_share(context) else None,
         )
         if updates:
-            inner, per_row, independence = self._body(node.inner, frozenset(shown), inside)
+            body = self._body(node.inner, frozenset(shown), inside)
+            inner, independence, speculator = body.plan, body.independence, body.speculator
         else:
-            inner, per_row, independence = self.plan(node.inner, frozenset(shown), inside), False, None
+            inner, independence, speculator = self.plan(node.inner, frozenset(shown), inside), None, None
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = physical_subquery.once(inner, arguments, self._catalog)
@@ -582,7 +583,7 @@ class PhysicalPlanner:
             rows = _rows(outer)
         cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._costs.apply_row_ns)
         return apply.Apply(
-            outer, inner, kind, shown, arguments, updates, per_row, independence, estimate=Estimate(rows, cost)
+            outer, inner, kind, shown, arguments, updates, independence, speculator, estimate=Estimate(rows, cost)
         )
 
     def _in_transactions(self, node: nodes.InTransactions, required: frozenset[str], context: PlanContext) -> Operator:
@@ -666,23 +667,25 @@ class PhysicalPlanner:
         below = required | free_variables(node.source) | (frozenset(arguments) - {node.variable})
         source = self.plan(node.input, below, context)
         runs = context.runs * _rows(source) * list_rows(node.source, self._catalog.parameters)
-        body, per_row, independence = self._body(node.inner, frozenset(), replace(context, runs=runs))
+        body = self._body(node.inner, frozenset(), replace(context, runs=runs))
         conflict = read_conflict((node.source,), effects(node.inner).writes)
         items, subjects = self._expression(node.source, context), tuple(sorted(conflict.subjects))
-        per_row = per_row or conflict.always
-        return apply.Foreach(source, node.variable, items, body, arguments, per_row, independence, subjects)
+        return apply.Foreach(
+            input=source,
+            variable=node.variable,
+            source=items,
+            inner=body.plan,
+            arguments=arguments,
+            independence=body.independence,
+            speculator=body.speculator,
+            per_row=conflict.always,
+            subjects=subjects,
+        )
 
-    def _body(
-        self, body: LogicalNode, required: frozenset[str], context: PlanContext
-    ) -> tuple[Operator, bool, Independence | None]:
-        """Plan an inner plan that writes; also return the ``per_row`` and ``independence`` of its ``Apply``."""
+    def _body(self, body: LogicalNode, required: frozenset[str], context: PlanContext) -> Body:
+        """Plan an inner plan that writes."""
         self._expect(effects(body), context.runs)  # each run sees what the earlier ones wrote
-        batched, independence = update_bodies.batched_body(body, self._catalog) or (None, None)
-        plan = self.plan(batched or body, required, context)
-        if batched is None or not update_bodies.keeps_order(plan):
-            return plan, True, None
-        self._catalog.use("batch_updates")
-        return plan, False, independence
+        return update_bodies.plan_body(body, self._catalog, partial(self.plan, required=required, context=context))
 
     # --- schema
 

@@ -4,11 +4,12 @@ By definition, the body finishes for one row before it starts for the next. Ever
 row by row, so a batch gives the same result if rows stay in order and no clause of one row conflicts with another
 clause of another row. The arms of a UNION count as consecutive clauses. Some conflicts depend on the rows, and are left
 to an ``Independence``. If SET items cause the others, they are deferred until the rest has run for all rows.
+Rows that may conflict in any other way are tried in waves.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -27,14 +28,18 @@ from ..exec.scans.index_search import NodeIndexSearch
 from ..exec.scans.node_scan import ArgumentScan, NodeScan
 from ..exec.subqueries.apply import Apply, Foreach
 from ..exec.subqueries.independence import Independence
+from ..exec.writes.footprints import TRACEABLE
+from ..exec.writes.logged_updates import LoggedUpdates, Step
 from ..exec.writes.merge import Merge
-from ..exec.writes.speculation import Speculation, Step
+from ..exec.writes.speculation import Speculation
 from ..exec.writes.update import Create, Delete, Update
 from ..kernels.compile import compile_expression
 from ..plan import nodes
-from ..plan.expr import free_variables
+from ..plan.expr import Call, Expr, ListComprehension, Quantifier, Reduce, Subquery, free_variables, subqueries_in
+from ..plan.expr import children as parts_of
 from ..plan.nodes import LogicalNode
-from ..plan.properties import argument_variables, own_effects
+from ..plan.properties import argument_variables, expressions_of, navigates, own_effects
+from ..plan.transform import children
 from .accesses import Places, argument_places, by_clause, chain_of, has_updating_body, inner_places, without_items
 from .catalog import PlanningCatalog
 from .conflicts import Conflicts, OrderDependent
@@ -46,23 +51,77 @@ _SEARCHES = (NodeIndexSeek, NodeIndexSearch, NodeById, NodeScan, Expand, ExpandI
 _UPDATES = (Create, Merge, Update, Delete, Foreach)
 
 
-def batched_body(body: LogicalNode, catalog: PlanningCatalog) -> tuple[LogicalNode, Independence] | None:
-    """Return the plan for a batch of rows and what must hold of them, or None if each row must run alone."""
-    if not catalog.enabled("batch_updates"):
-        return None
+class Body(Struct, frozen=True):
+    """An inner plan that writes, with the fields of its ``Apply`` or ``Foreach`` that say how rows may run together."""
+
+    plan: Operator
+    independence: Independence | None = None
+    speculator: Speculation | None = None
+
+
+class _Batched(Struct, frozen=True):
+    """The plan for a batch of rows, and what must hold of them."""
+
+    plan: LogicalNode
+    independence: Independence
+    logged: LoggedUpdates | None
+
+
+def plan_body(body: LogicalNode, catalog: PlanningCatalog, plan: Callable[[LogicalNode], Operator]) -> Body:
+    """Plan an inner plan that writes."""
+    batched = _batched(body) if catalog.enabled("batch_updates") else None
+    physical = plan(body if batched is None else batched.plan)
+    if batched is not None and not keeps_order(physical):
+        batched = None
+    if batched is not None:
+        catalog.use("batch_updates")
+
+    arguments = None
+    may_conflict = batched is None or batched.logged is not None or bool(batched.independence.subjects)
+    if may_conflict and catalog.enabled("batch_updates") and catalog.enabled("waves") and _is_traceable(body, physical):
+        catalog.use("waves")
+        arguments = argument_variables(body)
+    logged = batched and batched.logged
+    speculator = None if logged is None and arguments is None else Speculation(logged, arguments)
+    return Body(physical, batched and batched.independence, speculator)
+
+
+def _is_traceable(body: LogicalNode, physical: Operator) -> bool:
+    """Return whether rows may be repeated, and all that they read can be told from the operators' batches."""
+    return all(type(operator) in TRACEABLE for operator in physical.walk()) and _has_plain_expressions(body)
+
+
+def _has_plain_expressions(node: LogicalNode) -> bool:
+    return all(map(_is_plain, expressions_of(node))) and all(map(_has_plain_expressions, children(node)))
+
+
+def _is_plain(expr: Expr) -> bool:
+    """Return False for a function that the program has registered, or that reaches other elements than its own."""
+    match expr:
+        case Subquery(plan=plan):
+            return _has_plain_expressions(plan)  # pyright: ignore[reportArgumentType]
+        case Call() if navigates(replace(expr, arguments=())):
+            return False
+        case ListComprehension() | Quantifier() | Reduce() if subqueries_in(expr):
+            return False  # the subquery runs for items, and not for rows
+        case _:
+            return all(map(_is_plain, parts_of(expr)))
+
+
+def _batched(body: LogicalNode) -> _Batched | None:
+    """Return the plan for a batch of rows, or None if no check of the rows can show that they are independent."""
     if (in_place := _in_place(body)) is not None:
-        return place_barriers(in_place[0]), in_place[1]
+        return replace(in_place, plan=place_barriers(in_place.plan))
     try:
-        return body, _independence(body, defers=True)
+        return _analysed(body, defers=True)
     except OrderDependent:
         return None
 
 
-def _in_place(body: LogicalNode) -> tuple[LogicalNode, Independence] | None:
+def _in_place(body: LogicalNode) -> _Batched | None:
     """Return the simplified body and its checks, if rows can run together without deferring any SET item."""
-    body = _simplified(body)
     try:
-        return body, _independence(body, defers=False)
+        return _analysed(_simplified(body), defers=False)
     except OrderDependent:
         return None
 
@@ -75,7 +134,7 @@ class _Clause(Struct, frozen=True):
     nested: list[_Clause]
 
 
-def _independence(body: LogicalNode, defers: bool) -> Independence:
+def _analysed(body: LogicalNode, defers: bool) -> _Batched:
     """Return the checks under which rows can run together. With ``defers``, all SET items run last."""
     conflicts = Conflicts()
     items: list[nodes.UpdateItem] = []
@@ -90,7 +149,8 @@ def _independence(body: LogicalNode, defers: bool) -> Independence:
                 items.extend(items_of(node))
                 yield _Clause(node, dict(places), [])
             elif defers and has_updating_body(node):
-                inner, _ = _in_place(node.inner) or (node.inner, None)  # the form in which it will be planned
+                in_place = _in_place(node.inner)
+                inner = node.inner if in_place is None else in_place.plan  # the form in which it will be planned
                 yield _Clause(node, {}, list(analysed(inner, inner_places(node, places))))
             elif isinstance(node, (nodes.Update, nodes.Merge)) or has_updating_body(node):
                 yield _Clause(node, {}, [])
@@ -109,8 +169,8 @@ def _independence(body: LogicalNode, defers: bool) -> Independence:
     clauses = list(analysed(body, argument_places(argument_variables(body))))
     deferral = Deferral(items, conflicts)
     steps = tuple(map(step, clauses))
-    speculate = Speculation(steps, deferral.groups()).run if any(steps) else None
-    return replace(conflicts.independence(), speculate=speculate)
+    logged = LoggedUpdates(steps, deferral.groups()) if any(steps) else None
+    return _Batched(body, replace(conflicts.independence(), speculates=logged is not None), logged)
 
 
 def _simplified(body: LogicalNode) -> LogicalNode:

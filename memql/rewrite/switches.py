@@ -33,6 +33,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "merge_by_key": "Find the matches of a MERGE by an index or a hash join instead of filtering them for each row.",
     "plan_by_names": "Group rows by their dynamic labels and types, and plan the pattern for each group.",
     "batch_updates": "Run the body of a FOREACH or an updating CALL for many rows at once.",
+    "waves": "Run such a body for rows that may depend on each other in waves, which keep the order of conflicts.",
     "run_once": "Run an uncorrelated subquery once instead of once per row.",
     "memoize": "Run a subquery or an OPTIONAL MATCH once for each distinct argument, and repeat its rows.",
     "shared_join": "Match an inner pattern once for each value of the arguments that rows share, and join on the rest.",

@@ -306,6 +306,8 @@ The {count} rules are tried at each node in this order. Their descriptions and p
 | `_r2@hop_from`, `_r2@hop_to` | the two nodes of each hop of `_r2` |
 | `; kept` | the join builds its hash table once, and reuses it for later input |
 | `carried(x)` | a grouping key that the other keys determine, so it is not compared |
+| `in waves` | a subquery that writes runs its rows together, and those that conflict in later waves |
+| `together, or else in waves` | it first tries all rows at once with its SET items last, and falls back to waves |
 | `row by row where elements are in r` | runs in batches, unless `r` holds nodes or relationships instead of maps |
 """
 

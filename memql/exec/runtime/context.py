@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from copy import copy
 from dataclasses import dataclass, field
 from math import inf
@@ -35,6 +36,7 @@ from .spill import SYSTEM_FILES, Spill, TemporaryFiles
 if TYPE_CHECKING:
     from ...options import Options
     from ...past import Past, Present
+    from ...plan.nodes import NewNode, NewRelationship, UpdateItem
     from ...procedures.registry import Procedure, ProcedureRegistry
     from ...result import StatementResult
     from .calls import Engine, OwnTransaction
@@ -75,6 +77,15 @@ class StatementMemory(Protocol):
 
     def grow(self, size: int, unallocated: int) -> None: ...
     def release(self) -> None: ...
+
+
+class Trace(Protocol):
+    """Records what each row of an attempt touches; see ``writes.footprints``."""
+
+    def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]: ...
+    def updating(self, batch: Batch, items: Sequence[UpdateItem]) -> AbstractContextManager[None]: ...
+    def created(self, batch: Batch, elements: Iterable[NewNode | NewRelationship]) -> None: ...
+    def deleting(self, batch: Batch, columns: Iterable[Column]) -> None: ...
 
 
 class Held:
@@ -206,6 +217,8 @@ class Context:
     parameter_columns: frozenset[str] = field(default=frozenset(), init=False, repr=False)
     """The columns that hold only parts of the parameters. They have no graph elements, and their memory is the
     caller's, so operators need not look into them."""
+    trace: Trace | None = field(default=None, init=False, repr=False)
+    """Set while rows run in waves."""
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
@@ -439,7 +452,7 @@ class Context:
 
     def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]:
         """Run ``operator`` with cancellation checks and profiling. Operators must run their children this way."""
-        batches = operator.run(frame, self)
+        batches = operator.run(frame, self) if self.trace is None else self.trace.batches(operator, frame)
         if self.output_rows and (rows := self.output_rows.get(operator)):
             batches = (batch.slice(start, start + rows) for batch in batches for start in range(0, batch.length, rows))
         if self.profile is not None:

@@ -116,14 +116,16 @@ class Frame(Struct):
     demand: Demand | None = None
     scan_rows: int | None = None
     """The batch size that a filter requests from the label scan directly below it."""
+    outer_rows: IntArray | None = None
+    """For each argument row, the argument row of the enclosing frame that it belongs to, if that has several."""
 
     def whole(self) -> Frame:
         """Return this frame without a demand."""
-        return self if self.demand is None else Frame(self.argument, self.n)
+        return self if self.demand is None else Frame(self.argument, self.n, outer_rows=self.outer_rows)
 
     def asked(self, rows: int) -> Frame:
         """Return this frame with an initial demand of about ``rows`` rows per argument row."""
-        return Frame(self.argument, self.n, Demand.of(self.n, rows))
+        return Frame(self.argument, self.n, Demand.of(self.n, rows), outer_rows=self.outer_rows)
 
     @staticmethod
     def top() -> Frame:
@@ -134,7 +136,7 @@ class Frame(Struct):
 def argument_frame(batch: Batch, names: tuple[str, ...]) -> Frame:
     """Build a frame from the named columns of ``batch``, with one argument row per batch row."""
     row = None if batch.length == 1 else np.arange(batch.length)
-    return Frame(Batch({n: batch.columns[n] for n in names}, batch.length, row), batch.length)
+    return Frame(Batch({n: batch.columns[n] for n in names}, batch.length, row), batch.length, outer_rows=batch.row)
 
 
 class Operator(Struct, eq=False, kw_only=True):

@@ -24,7 +24,8 @@ class Measured(Struct, frozen=True):
         drained: whether the consumer read its whole output.
         total_ns: time including its children.
         bytes_most: peak memory, excluding the batch being processed.
-        ways: for each way of searching a vector index, the number of searches that took it.
+        ways: for each way of searching a vector index, the number of searches that took it. For a subquery that
+            writes, the number of its waves and of the rows that ran alone.
     """
 
     rows: int
@@ -120,7 +121,7 @@ class Profile:
         return lap
 
     def took(self, ways: Iterable[str]) -> None:
-        """Count the ways that a vector search of the running operator took."""
+        """Count the ways that the running operator took; see ``Measured``."""
         if (counter := self.running) is not None:
             for way in ways:
                 counter.ways[way] = counter.ways.get(way, 0) + 1

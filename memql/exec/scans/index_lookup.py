@@ -273,9 +273,13 @@ class ById(Search, frozen=True):
             return distinct(self._found(list_items(values[0]), view)[1])
         return np.array(self.one(values[0], view), np.int64)
 
+    def numbers(self, values: Sequence[Value]) -> Sequence[int]:
+        """Return the id that each value names, or a negative number."""
+        return _last_numbers(values) if self.text else _whole_numbers(values)
+
     def one(self, value: Value, view: GraphView) -> list[int]:
         """Return the slot of the element with this id, if there is one."""
-        (number,) = _last_numbers((value,)) if self.text else _whole_numbers((value,))
+        (number,) = self.numbers((value,))
         slot = -1 if number < 0 else view.slot_of_id(self.element, number)
         if slot < 0 or (self.text and view.element_id(self.element, slot) != value):
             return []
@@ -289,7 +293,7 @@ class ById(Search, frozen=True):
         return distinct_pairs(owners.take(found), slots)
 
     def _found(self, values: Sequence[Value], view: GraphView) -> Pairs:
-        ids = _last_numbers(values) if self.text else _whole_numbers(values)
+        ids = self.numbers(values)
         numbers = np.array(ids, np.int64)
         positions = (numbers >= 0).nonzero()[0]
         slots = view.slots_of_ids(self.element, numbers.take(positions))

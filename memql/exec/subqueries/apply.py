@@ -29,16 +29,15 @@ from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
-from .independence import Independence, RunRows
+from .independence import Independence, RunRows, Speculator, run_alone
 from .output_slices import OutputSlices
 
 
 class Apply(Operator):
     """Run a correlated subquery clause and combine its rows with the outer rows according to ``kind``.
 
-    ``updating`` means that the inner plan writes, so outer weights are expanded and it is never rerun. ``per_row``
-    means that it also reads its own writes, so outer rows run one at a time. Otherwise ``independence`` tells which may
-    run together.
+    ``updating`` means that the inner plan writes, so outer weights are expanded. Then ``independence`` tells which rows
+    may run together, and is None if any may depend on each other. ``speculator`` tries those that need a check.
     """
 
     outer: Operator
@@ -47,14 +46,14 @@ class Apply(Operator):
     variables: tuple[str, ...]
     arguments: tuple[str, ...]
     updating: bool = False
-    per_row: bool = False
     independence: Independence | None = None
+    speculator: Speculator | None = None
     must_fit: bool = True
     """Whether it is an error if the inner rows of a slice exceed the memory limit. Otherwise they are streamed."""
     _lookahead: Lookahead = Lookahead()
 
     def __post_init__(self) -> None:
-        if self.per_row or self.independence is not None:
+        if self.updating:
             self._lookahead = inner_lookahead(self.inner)
 
     @property
@@ -75,7 +74,7 @@ class Apply(Operator):
         for batch in unweighted(outer, context) if self.updating else outer:
             if self.updating and self._lookahead.is_needed(context):
                 self._lookahead.run_inside(self.inner, (batch,), self.arguments, context)
-            for piece in self._pieces(batch, slices, context):
+            for piece in slices.of(batch):
                 if self.updating:
                     yield from _updated(self, piece, run_rows, context)
                     continue
@@ -90,13 +89,6 @@ class Apply(Operator):
                     continue
                 slices.caused(piece.length, sum(b.length for b in found))
                 yield from found
-
-    def _pieces(self, batch: Batch, slices: OutputSlices, context: Context) -> Iterable[Batch]:
-        if self.per_row:
-            return single_rows(batch)
-        if self.independence is None:
-            return slices.of(batch)
-        return chain.from_iterable(map(slices.of, self.independence.pieces(batch, context)))
 
     def _joined(self, piece: Batch, context: Context, stream: bool) -> Iterator[Batch]:
         start = argument_frame(piece, self.arguments)
@@ -176,14 +168,14 @@ class Apply(Operator):
         return Batch(columns, out.length, out.row, weight)
 
     def describe(self) -> str:
-        return (", ".join(map(show_variable, self.variables)) + ("  row by row" if self.per_row else "")).strip()
+        return (", ".join(map(show_variable, self.variables)) + (_how(self) if self.updating else "")).strip()
 
 
 class Foreach(Operator):
     """Run ``inner`` for its side effects on each element of a list. Input rows pass through unchanged.
 
-    With ``per_row``, the list elements run one at a time; otherwise ``independence`` tells which may run together.
-    ``inner`` can change the lists of later rows if a column in ``subjects`` holds graph elements.
+    ``independence`` and ``speculator`` are those of ``Apply``, for the elements. ``inner`` can change the lists of
+    later rows with ``per_row``, or if a column in ``subjects`` holds graph elements.
     """
 
     input: Operator
@@ -191,8 +183,9 @@ class Foreach(Operator):
     source: Expr
     inner: Operator
     arguments: tuple[str, ...]
-    per_row: bool = True
     independence: Independence | None = None
+    speculator: Speculator | None = None
+    per_row: bool = False
     subjects: tuple[str, ...] = ()
     _lookahead: Lookahead = Lookahead()
 
@@ -226,10 +219,9 @@ class Foreach(Operator):
                 pass
             return ()
 
-        for rows in self._elements(batch, 1 if self.per_row else context.rows_max, context):
-            for piece in (rows,) if self.independence is None else self.independence.pieces(rows, context):
-                for _ in _updated(self, piece, run_rows, context):
-                    pass
+        for rows in self._elements(batch, context.rows_max, context):
+            for _ in _updated(self, rows, run_rows, context):
+                pass
 
     def _elements(self, batch: Batch, count: int, context: Context) -> Iterator[Batch]:
         """Yield a row for each element of the lists in the column ``variable``, ``count`` at a time."""
@@ -246,16 +238,45 @@ class Foreach(Operator):
             yield rows
 
     def describe(self) -> str:
-        return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")
+        return f"{show_variable(self.variable)} IN {show(self.source)}" + (
+            "  row by row" if self.per_row else _how(self)
+        )
 
 
-def _updated(clause: Apply | Foreach, rows: Batch, run_rows: RunRows, context: Context) -> Iterable[Batch]:
-    """Return the output of ``run_rows``, which runs the updating body of ``clause``, for independent ``rows``."""
-    if (log := log_of(clause, context)) is not None:  # an enclosing clause speculates, and validates this body too
-        log.record(rows.narrowed(frozenset()))
-    elif clause.independence is not None and clause.independence.speculate is not None:
-        return clause.independence.speculate(clause.inner, rows, run_rows, context)
-    return run_rows(rows)
+def _updated(clause: Apply | Foreach, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]:
+    """Yield the output of ``run_rows``, which runs the updating body of ``clause``, as for one row after another."""
+    independence = clause.independence
+    log = log_of(clause, context)
+    # An enclosing clause that speculates also validates this body, which therefore makes no attempts of its own.
+    speculator = clause.speculator if log is None and context.trace is None else None
+
+    def run_logged(piece: Batch) -> Iterable[Batch]:
+        if log is not None:
+            log.record(piece.narrowed(frozenset()))
+        return run_rows(piece)
+
+    if rows.length == 1:
+        yield from run_logged(rows)
+    elif independence is None or not independence.may_hold(rows, context):
+        yield from (run_alone if speculator is None else speculator.run_dependent)(rows, run_logged, context)
+    else:
+        for piece in independence.pieces(rows):
+            if not independence.speculates or log is not None:
+                yield from run_logged(piece)
+            elif speculator is None:
+                yield from run_alone(piece, run_rows, context)
+            else:
+                yield from speculator.run(clause.inner, piece, run_rows, context)
+
+
+def _how(clause: Apply | Foreach) -> str:
+    """Return the EXPLAIN suffix that says how the rows of an updating body will be tried."""
+    has_waves = clause.speculator is not None and clause.speculator.has_waves
+    if clause.independence is None:
+        return "  in waves" if has_waves else "  row by row"
+    if clause.independence.speculates:
+        return "  together, or else in waves" if has_waves else "  together, or else singly"
+    return ""
 
 
 def _lists(column: Column) -> Column:

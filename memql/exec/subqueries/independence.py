@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from itertools import pairwise
-from typing import TypeAlias
+from collections.abc import Callable, Iterable, Iterator
+from itertools import pairwise, repeat
+from typing import Final, Protocol, TypeAlias
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
+from memoradb.core.columns import IntArray
 
 from ...kernels.grouping import group_rows
 from ..runtime.context import Context
@@ -20,6 +21,36 @@ RunRows: TypeAlias = Callable[[Batch], Iterable[Batch]]
 """Runs an inner plan once for some outer rows, and returns the output of its clause."""
 
 
+STATEMENT_STATE: Final = "speculation"
+"""The key in ``Context.memo`` of what attempts have shown. All transactions of a statement share its value."""
+
+
+class OrderMatters(Exception):
+    """An attempt was invalid because of these outer ``rows``, or of unknown ones."""
+
+    def __init__(self, rows: IntArray | None = None) -> None:
+        self.rows = rows
+
+
+class Speculator(Protocol):
+    """Runs rows together whose independence can be checked only afterwards; see ``writes.speculation``."""
+
+    @property
+    def has_waves(self) -> bool: ...
+
+    def run(self, inner: Operator, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]: ...
+
+    def run_dependent(self, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]: ...
+
+
+def run_alone(rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]:
+    """Run one row after another, and count them for PROFILE."""
+    if context.profile is not None:
+        context.profile.took(repeat("rows alone", rows.length))
+    for row in single_rows(rows):
+        yield from run_rows(row)
+
+
 class Independence(Struct, frozen=True):
     """What must hold of outer rows that run together."""
 
@@ -27,15 +58,15 @@ class Independence(Struct, frozen=True):
     """These columns hold no graph elements."""
     owners: tuple[tuple[str, ...], ...] = ()
     """No two rows agree on all columns of one of these groups."""
-    speculate: Callable[[Operator, Batch, RunRows, Context], Iterable[Batch]] | None = None
-    """Runs the rows if their independence can be checked only afterwards; see ``writes.speculation``."""
+    speculates: bool = False
+    """Their SET items can be checked only afterwards."""
 
-    def pieces(self, batch: Batch, context: Context) -> Iterable[Batch]:
+    def may_hold(self, batch: Batch, context: Context) -> bool:
+        """Return whether ``pieces`` applies to these rows."""
+        return not columns_with_elements(batch, self.subjects, context)
+
+    def pieces(self, batch: Batch) -> Iterable[Batch]:
         """Cut ``batch`` into consecutive runs of rows that are independent."""
-        if batch.length == 1:
-            return (batch,)
-        if columns_with_elements(batch, self.subjects, context):
-            return single_rows(batch)
         repeats = np.full(batch.length, -1)
         for names in self.owners:
             groups, _ = group_rows([batch.columns[name] for name in names], None, batch.length)

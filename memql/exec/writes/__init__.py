@@ -3,6 +3,7 @@
 - ``update``: CREATE, SET, REMOVE and DELETE.
 - ``maps``: ``SET n = map`` and ``SET n += map``, a property at a time.
 - ``merge``: MERGE. ``merge_keys`` groups its rows and finds those that change a key.
-- ``speculation``: runs a subquery for many rows and validates the result. ``deferred`` applies its SET items.
+- ``speculation``: tries a subquery for many rows, and falls back. Its attempts are ``logged_updates``, whose SET items
+  ``deferred`` applies, and ``waves``, for which ``footprints`` records what each row has touched.
 - ``schema``: commands that create, drop and list indexes and constraints.
 """

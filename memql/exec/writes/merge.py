@@ -31,7 +31,7 @@ from ..runtime.write_log import log_of
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
 from .missing_values import warn_of_nan_keys
-from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
+from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, traced, update_turns
 
 SHARED_ROWS_MIN: Final = 8
 """From this many keys per combination of bound nodes, hashing the candidates beats filtering them for each key."""
@@ -103,7 +103,8 @@ class Merge(Operator):
         if (log := log_of(self, context)) is not None:
             log.created.append(created.columns[self.variables[-1]])
         else:
-            apply_items(created, self._on_create, context)
+            with traced(created, self.on_create, context):
+                apply_items(created, self._on_create, context)
         return created
 
     def _updates_matches(self, context: Context) -> bool:
@@ -127,7 +128,8 @@ class Merge(Operator):
 
     def _matches_by_key(self, leaders: Batch, keys: list[Hashable], context: Context) -> list[Batch]:
         """Find the matches of the first rows of the distinct ``keys``, by a hash join if that pays."""
-        if self.candidates is None or leaders.length < SHARED_ROWS_MIN:
+        # Rows share the work of a hash join, but an attempt in waves must know what each of them reads.
+        if self.candidates is None or leaders.length < SHARED_ROWS_MIN or context.trace is not None:
             return self._matches(leaders, context)
         _, first = numbered(zipped(self._ends(leaders), leaders.length))
         if leaders.length < SHARED_ROWS_MIN * len(first):
@@ -155,8 +157,10 @@ class Merge(Operator):
             found = self._matches(row, context)
         if found:
             out = self._joined(row, concat_batches(found).expanded())
-            for i in range(out.length if self._updates_matches(context) else 0):
-                apply_items(out.slice(i, i + 1), self._on_match, context)
+            if self._updates_matches(context):
+                with traced(out, self.on_match, context):
+                    for match in single_rows(out):
+                        apply_items(match, self._on_match, context)
             return out
         return self._created(row, context)
 
@@ -261,6 +265,8 @@ class Merge(Operator):
         leaders = batch if len(first) == batch.length else batch.take(first)
         with looking_up(self._lookups, leaders, context):
             found = self._matches_by_key(leaders, keys, context)
+            if context.trace is not None and leaders is not batch:
+                self._matches(batch, context)  # the other rows of a group depend on the same reads
         hit = np.zeros(len(first), np.bool_)
         parts: list[tuple[IntArray, dict[str, Column]]] = []  # (group of each match, columns by variable)
         if found:
@@ -276,8 +282,10 @@ class Merge(Operator):
             # ON MATCH applies to every row except those that created an element.
             matched = np.flatnonzero(~is_first | hit.take(leader))
             if len(matched):
-                for turn in update_turns(out.take(matched), self.on_match, self.match_subjects, context):
-                    apply_items(turn, self._on_match, context)
+                updated = out.take(matched)
+                with traced(updated, self.on_match, context):
+                    for turn in update_turns(updated, self.on_match, self.match_subjects, context):
+                        apply_items(turn, self._on_match, context)
         return out
 
     def _spread(

@@ -1,223 +1,153 @@
-"""Run an inner plan that writes for many rows at once, then validate that row-by-row execution would do the same.
+"""Run an inner plan that writes for many rows at once, and fall back unless the outcome is that of single rows.
 
-The plan first matches and creates for all rows, and only logs its SET items. They run afterwards, in row order
-(``writes.deferred``). That is valid unless an item changes a property that the plan has used, or two MERGE clauses
-spell one key differently. Then, and after an error, the attempt is rolled back and the rows concerned run alone.
+There are two kinds of attempt. ``logged_updates`` is the quicker one, for plans whose only conflicts are those of their
+SET items. ``waves`` is the last resort for any other. An invalid attempt, or one with an error, is rolled back. The
+rows that neither can run together run alone.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
-from itertools import pairwise
+from itertools import pairwise, repeat
 from typing import Final
 
-import numpy as np
-from msgspec import Struct
+from msgspec import Struct, field
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.batch import Batch
+from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
-from memoradb.core.values import Value
+from memoradb.storage.view import IndexDefinition
 
-from ...kernels.compile import Evaluator
-from ..rows.union import Union
-from ..runtime.context import Context, batch_bytes
+from ..runtime.context import Context
 from ..runtime.operator import Operator
-from ..runtime.turns import columns_with_elements, occurrences, single_rows
-from ..runtime.write_log import WriteLog
-from ..subqueries.apply import Apply, Foreach
-from ..subqueries.independence import RunRows
-from .deferred import DeferredUpdate, PendingRows, Shape, apply_in_order, element_codes, padded_columns
-from .merge import Merge
-from .merge_keys import has_one_spelling
-from .update import Update
+from ..subqueries.independence import STATEMENT_STATE, OrderMatters, RunRows, run_alone
+from .logged_updates import LoggedUpdates
+from .waves import Waves
 
-_ROLLBACK_ROWS: Final = 1_000
-"""After its second rollback, a transaction needs this many rows of successful attempts for each further one. A rollback
-discards the indexes of all its writes, so failing for each of many short lists would be slower than single rows."""
+ROWS_MIN: Final = 8
+"""Fewer rows are not worth an attempt in waves, which takes about as long as this many single rows."""
 
+PROBE_ROWS: Final = 32
+"""The rows of the first attempt in waves, so that little is wasted if each row depends on the one before."""
 
-class Step(Struct, frozen=True):
-    """A clause that is logged. All rows of a SET count as matches."""
-
-    on_create: tuple[DeferredUpdate, ...] = ()
-    on_match: tuple[DeferredUpdate, ...] = ()
-    subjects: tuple[str, ...] = ()
-    """The operands of the updates can be evaluated early if these columns hold no graph elements."""
-    merged: str | None = None
-    """The last variable of a MERGE."""
-    keys: tuple[tuple[Hashable, Evaluator], ...] = ()
-    """The values of a MERGE whose pattern another one repeats, each with an identifier of pattern and property."""
-    labels: tuple[Evaluator, ...] = ()
-    """The computed labels of such a MERGE. Each row must have one, or another MERGE could match a subset."""
-    nested: tuple[Step | None, ...] = ()
-    """The steps of the body of a FOREACH or CALL."""
+_BATCH_GAIN: Final = 8
+"""How many rows of an attempt take as long as one single row."""
+_WRITES_PER_ROW: Final = 100
+"""How many of the transaction's writes are indexed again, after a rollback, in the time of one single row."""
+_REPAID_PER_ROW: Final = 1 / 16
+"""The share of a single row's time that may be lost to failed attempts."""
+RISK: Final = 1 / 4
+"""The debt, as a share of its rows, up to which a batch is tried."""
+_VIOLATIONS_SHARE: Final = 1 / 50
+"""The share of invalid rows up to which cutting around them is quicker than waves."""
 
 
-class _Logged(Struct, frozen=True):
-    step: Step
-    batch: Batch
-    """Its ``row`` is the outer row."""
-    ranks: IntArray
-    """The position of each row among those of all steps, in row-by-row execution."""
+class _Account(Struct):
+    """What the attempts of one clause have shown in a statement."""
 
+    debt: float = 0.0
+    """The time that rollbacks have lost and later rows have not made up for, in single rows."""
+    prefers_waves: bool = False
+    passed_probe: bool = False
+    searched: set[IndexDefinition | str] = field(default_factory=set)
+    """See ``Footprints``."""
 
-class _OrderMatters(Exception):
-    """Validation has failed because of these outer ``rows``, or of unknown ones."""
-
-    def __init__(self, rows: IntArray | None = None) -> None:
-        self.rows = rows
+    def may_try(self, rows: Batch) -> bool:
+        return self.debt <= RISK * rows.length
 
 
 class Speculation(Struct, frozen=True, eq=False):
-    """What to log, validate and apply for one inner plan."""
+    """The attempts that suit one inner plan."""
 
-    steps: tuple[Step | None, ...]
-    """An entry for each SET, MERGE, FOREACH and updating CALL, in order. None lets it run as usual."""
-    groups: tuple[frozenset[Shape], ...] = ()
-    """Shapes of different groups do not conflict."""
+    logged: LoggedUpdates | None
+    wave_arguments: tuple[str, ...] | None
+    """The columns that the plan gets from its outer rows, or None if it cannot run in waves."""
+
+    @property
+    def has_waves(self) -> bool:
+        return self.wave_arguments is not None
 
     def run(self, inner: Operator, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]:
-        """Yield the output of ``run_rows``, which runs ``inner`` once, for consecutive parts of ``rows``."""
+        """Yield the output for ``rows`` that conflict at most by their SET items. ``run_rows`` runs ``inner`` once."""
+        assert self.logged is not None
+        account = self._account(context)
         waiting = [rows]
         while waiting:
-            piece, credit = waiting.pop(), context.memo.get(self, _ROLLBACK_ROWS)
-            if piece.length == 1 or credit < 0:
-                for row in single_rows(piece):
-                    yield from run_rows(row)
+            piece = waiting.pop()
+            if piece.length == 1 or account.prefers_waves or not account.may_try(rows):
+                yield from self.run_dependent(piece, run_rows, context)
                 continue
-            savepoint, notifications = context.writer.savepoint(), dict(context.notifications)
-            try:
-                output = self._attempt(inner, piece, run_rows, context)
-            except (_OrderMatters, MemQLError, QueryMemoryExceeded) as failure:
-                context.writer.rollback_to(savepoint)
-                context.notifications.clear()
-                context.notifications.update(notifications)
-                context.memo[self] = credit - _ROLLBACK_ROWS
-                waiting += reversed(_cut_around(piece, failure.rows if isinstance(failure, _OrderMatters) else None))
+            outcome = _tried(partial(self.logged.attempt, inner, piece, run_rows), piece, account, context)
+            if not isinstance(outcome, OrderMatters):
+                yield from outcome
+            elif self.has_waves and (outcome.rows is None or len(outcome.rows) > _VIOLATIONS_SHARE * piece.length):
+                account.prefers_waves = outcome.rows is not None
+                account.debt = 0.0  # it says nothing about waves
+                yield from self.run_dependent(piece, run_rows, context)
+            elif outcome.rows is None:
+                yield from _alone(piece, run_rows, account, context)
             else:
-                context.memo[self] = credit + piece.length
-                yield from output
+                waiting += reversed(_cut_around(piece, outcome.rows))
 
-    def _attempt(self, inner: Operator, rows: Batch, run_rows: RunRows, context: Context) -> list[Batch]:
-        with context.held() as memory:
-            opened = list(_opened(inner, self.steps, None, partial(WriteLog, memory, tuple(rows.columns))))
-            logs = {(WriteLog, clause): log for clause, _, log in opened}
-            context.memo.update(logs)
-            try:
-                output = list(run_rows(rows))
-            finally:
-                for key in logs:
-                    del context.memo[key]
-            logged = _ranked({log: step for _, step, log in opened if log.batches})
-            _check_keys(logged, context)
-            pending: list[PendingRows] = []
-            for part in _validated(logged, _creators(logged, logs.values()), context):
-                memory.add(batch_bytes(part.operands, context.parameter_columns))
-                pending.append(part)
-            for group in self.groups:
-                if parts := [part for part in pending if part.shape in group]:
-                    apply_in_order(parts, context)
-        return output
+    def run_dependent(self, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]:
+        """Yield the output for ``rows`` that may conflict in any way."""
+        account = self._account(context)
+        if not self.has_waves or rows.length < ROWS_MIN:
+            yield from _alone(rows, run_rows, account, context)
+            return
+        start = 0
+        while start < rows.length:
+            takes_rest = account.passed_probe or rows.length - start < 2 * PROBE_ROWS
+            piece = rows.slice(start, rows.length if takes_rest else start + PROBE_ROWS)
+            output = self._in_waves(piece, run_rows, account, context) if account.may_try(piece) else None
+            account.passed_probe = output is not None
+            yield from _alone(piece, run_rows, account, context) if output is None else output
+            start += piece.length
 
+    def _in_waves(self, rows: Batch, run_rows: RunRows, account: _Account, context: Context) -> list[Batch] | None:
+        assert self.wave_arguments is not None
+        waves = Waves(rows, self.wave_arguments, account.searched)
+        while waves.may_succeed:
+            outcome = _tried(partial(waves.attempt, run_rows), rows, account, context)
+            if not isinstance(outcome, OrderMatters):
+                if context.profile is not None:
+                    context.profile.took(repeat("waves", waves.count))
+                return outcome
+        return None
 
-def _opened(
-    plan: Operator,
-    steps: tuple[Step | None, ...],
-    parent: WriteLog | None,
-    new_log: Callable[[WriteLog | None], WriteLog],
-) -> Iterator[tuple[Operator, Step, WriteLog]]:
-    """Yield each step, also a nested one, with its operator and an empty log."""
-    for clause, step in zip(_clauses(plan), steps, strict=True):
-        if step is not None:
-            yield clause, step, (log := new_log(parent))
-            if isinstance(clause, (Apply, Foreach)):
-                yield from _opened(clause.inner, step.nested, log, new_log)
+    def _account(self, context: Context) -> _Account:
+        accounts: dict[Speculation, _Account] = context.memo.setdefault(STATEMENT_STATE, {})
+        return accounts.get(self) or accounts.setdefault(self, _Account())
 
 
-def _clauses(plan: Operator) -> list[Operator]:
-    """Return the operators that have an entry in ``Speculation.steps``."""
-    found: list[Operator] = []
-    waiting = [plan]
-    while waiting:
-        operator = waiting.pop()
-        if isinstance(operator, (Update, Merge, Foreach)) or (isinstance(operator, Apply) and operator.updating):
-            found.append(operator)
-        waiting += operator.inputs if isinstance(operator, Union) else operator.children[:1]
-    return found[::-1]
+def _tried(
+    attempt: Callable[[Context], list[Batch]], rows: Batch, account: _Account, context: Context
+) -> list[Batch] | OrderMatters:
+    """Return the output of an attempt, or else take back all that it did, and return why."""
+    writer = context.writer
+    savepoint = writer.savepoint()
+    notifications = dict(context.notifications)
+    try:
+        output = attempt(context)
+    except (OrderMatters, MemQLError, QueryMemoryExceeded) as failure:
+        writer.rollback_to(savepoint)
+        context.notifications.clear()
+        context.notifications.update(notifications)
+        counters = writer.counters
+        writes = counters.nodes_created + counters.relationships_created + counters.properties_set
+        account.debt += ROWS_MIN + rows.length / _BATCH_GAIN + writes / _WRITES_PER_ROW
+        return OrderMatters(failure.rows if isinstance(failure, OrderMatters) else None)
+    account.debt -= rows.length
+    return output
 
 
-def _cut_around(batch: Batch, rows: IntArray | None) -> list[Batch]:
-    """Cut ``batch`` so that each of ``rows`` is alone. None stands for all rows."""
-    if rows is None:
-        return list(single_rows(batch))
+def _alone(rows: Batch, run_rows: RunRows, account: _Account, context: Context) -> Iterator[Batch]:
+    account.debt -= _REPAID_PER_ROW * rows.length
+    return run_alone(rows, run_rows, context)
+
+
+def _cut_around(batch: Batch, rows: IntArray) -> list[Batch]:
+    """Cut ``batch`` so that each of ``rows`` is alone."""
     cuts = sorted({0, batch.length, *rows.tolist(), *(rows + 1).tolist()})
     return [batch.slice(start, stop) for start, stop in pairwise(cuts)]
-
-
-def _ranked(steps: dict[WriteLog, Step]) -> list[_Logged]:
-    """Rank the logged rows by their path: the outer row, the row of each enclosing clause, and their own number."""
-    if not steps:
-        return []
-    batches = {log: concat_batches(log.batches) for log in steps}
-    paths: dict[WriteLog, list[IntArray]] = {}
-    count = 0
-    for log, batch in batches.items():
-        rows = batch.rows()
-        above = [rows] if log.parent is None else [level.take(rows) for level in paths[log.parent]]
-        paths[log] = [*above, np.arange(count, count + batch.length)]
-        count += batch.length
-    ranks = np.empty(count, np.int64)
-    ranks[np.lexsort(padded_columns(list(paths.values()))[::-1])] = np.arange(count)
-    return [
-        _Logged(steps[log], Batch(batches[log].columns, log.length, path[0]), ranks.take(path[-1]))
-        for log, path in paths.items()
-    ]
-
-
-def _check_keys(logged: list[_Logged], context: Context) -> None:
-    """Check that a new element has the same labels and values whichever MERGE creates it."""
-    values: defaultdict[Hashable, list[Value]] = defaultdict(list)
-    for entry in logged:
-        for evaluate in entry.step.labels:
-            if set(map(len, evaluate(entry.batch, context).values())) != {1}:
-                raise _OrderMatters
-        for key, evaluate in entry.step.keys:
-            values[key] += evaluate(entry.batch, context).values()
-    if not all(map(has_one_spelling, values.values())):
-        raise _OrderMatters
-
-
-def _creators(logged: list[_Logged], logs: Iterable[WriteLog]) -> BoolArray:
-    """Return by rank whether a row is the first to merge a new element, whichever MERGE has created it."""
-    codes = np.full(sum(entry.batch.length for entry in logged), -1, np.int64)
-    created = [element_codes(column) for log in logs for column in log.created]
-    if not created:
-        return np.zeros(len(codes), np.bool_)
-    for entry in logged:
-        if entry.step.merged is not None:
-            codes[entry.ranks] = element_codes(entry.batch.columns[entry.step.merged])
-    return is_in(codes, np.concatenate(created)) & (occurrences(codes) == 0)
-
-
-def _validated(logged: list[_Logged], creators: BoolArray, context: Context) -> Iterator[PendingRows]:
-    """Evaluate the operands of all updates, and finally raise if any would change a guarded property."""
-    violations: list[IntArray] = []
-    for entry in logged:
-        if columns_with_elements(entry.batch, entry.step.subjects, context):
-            raise _OrderMatters
-        creates = creators.take(entry.ranks)
-        for updates, applies in ((entry.step.on_create, creates), (entry.step.on_match, ~creates)):
-            if not updates or not applies.any():
-                continue
-            batch = entry.batch if applies.all() else entry.batch.take(np.flatnonzero(applies))
-            for update in updates:
-                context.check()
-                operands = update.evaluated(batch, context)
-                violations.append(batch.rows().compress(update.violations(operands, context)))
-                yield PendingRows(update.shape, operands, entry.ranks.compress(applies))
-    if any(map(len, violations)):
-        raise _OrderMatters(np.concatenate(violations))

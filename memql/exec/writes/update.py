@@ -7,6 +7,7 @@ Writes are applied a column at a time. If a clause reads what it writes, rows th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from itertools import pairwise
 from typing import Final, TypeAlias
 
@@ -48,6 +49,8 @@ Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""
 
 _PropertyColumns: TypeAlias = Callable[[Batch, "Context"], dict[str, Column]]
+
+_UNTRACED: Final = nullcontext()
 
 
 def compile_properties(expr: Expr | None) -> _PropertyColumns:
@@ -108,6 +111,8 @@ class Creation:
                     values = properties(batch.take(rows), context)
                     slots[rows] = writer.create_relationships(name, sources[rows], targets[rows], values)
             columns[new.variable] = relationship_column(slots)
+        if context.trace is not None:
+            context.trace.created(batch, (new for new, _ in (*self._nodes, *self._relationships)))
         return batch
 
 
@@ -216,6 +221,11 @@ def apply_items(batch: Batch, effects: tuple[Effect, ...], context: Context) -> 
     for effect in effects:
         context.check()
         effect(batch, context)
+
+
+def traced(batch: Batch, items: tuple[UpdateItem, ...], context: Context) -> AbstractContextManager[None]:
+    """Return a block for applying ``items`` to ``batch``, which tells an attempt in waves what they change."""
+    return _UNTRACED if context.trace is None else context.trace.updating(batch, items)
 
 
 def _compile_item(item: SetPropertiesItem | SetLabelsItem) -> Effect:
@@ -347,8 +357,9 @@ class Update(LooksAhead):
                 if self.per_row or self.subjects:
                     self._lookahead.run(batch, context)
                 parts = single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects, context)
-                for turn in parts:
-                    apply_items(turn, self._effects, context)
+                with traced(batch, self.items, context):
+                    for turn in parts:
+                        apply_items(turn, self._effects, context)
             yield batch
 
     def describe(self) -> str:
@@ -379,7 +390,10 @@ class Delete(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame.whole()):
-            delete_elements((target(batch, context) for target in self._targets), self.detach, context)
+            columns = [target(batch, context) for target in self._targets]
+            if context.trace is not None:
+                context.trace.deleting(batch, columns)
+            delete_elements(columns, self.detach, context)
             yield batch
 
     def describe(self) -> str:
@@ -396,7 +410,7 @@ def delete_elements(columns: Iterable[Column], detach: bool, context: Context) -
             (nodes if column.kind == Kind.NODE else relationships).update(slots.tolist())
         else:
             for value in weighed(column.values()):
-                _gather(value, nodes, relationships)
+                gather_elements(value, nodes, relationships, _refuse_to_delete)
     writer = context.writer
     for slots in _ascending(relationships, context):
         writer.delete_relationships(slots)
@@ -413,10 +427,11 @@ def _ascending(slots: set[int], context: Context) -> Iterator[IntArray]:
         yield ordered[start : start + WRITE_ROWS]
 
 
-def _gather(value: Value, nodes: set[int], relationships: set[int]) -> None:
+def gather_elements(
+    value: Value, nodes: set[int], relationships: set[int], on_other: Callable[[Value], None] | None = None
+) -> None:
+    """Add the slots of the elements in a value, also inside lists, maps and paths. ``on_other`` gets what is none."""
     match value:
-        case None:
-            return
         case NodeRef(slot):
             nodes.add(slot)
         case RelationshipRef(slot):
@@ -424,11 +439,13 @@ def _gather(value: Value, nodes: set[int], relationships: set[int]) -> None:
         case PathRef():
             nodes.update(value.nodes)
             relationships.update(value.relationships)
-        case list():
-            for item in weighed(value):
-                _gather(item, nodes, relationships)
-        case dict():
-            for item in value.values():
-                _gather(item, nodes, relationships)
+        case list() | dict():
+            for item in weighed(value) if isinstance(value, list) else value.values():
+                gather_elements(item, nodes, relationships, on_other)
         case _:
-            raise TypeMismatch(f"DELETE takes nodes, relationships and paths, not {type_name(value)}.")
+            if value is not None and on_other is not None:
+                on_other(value)
+
+
+def _refuse_to_delete(value: Value) -> None:
+    raise TypeMismatch(f"DELETE takes nodes, relationships and paths, not {type_name(value)}.")

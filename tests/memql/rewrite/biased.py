@@ -459,6 +459,19 @@ def batch_updates(p: Pieces) -> str:
     return p.one((f"FOREACH (row IN {rows} | {merge})", f"UNWIND {rows} AS row CALL {{ WITH row {merge} }}"))
 
 
+def waves(p: Pieces) -> str:
+    keys = [p.draw.integer(0, 30) for _ in range(12)]
+    found = "MATCH (n) WHERE id(n) = k AND n.id IS NOT NULL"  # the ids of new nodes are unspecified
+    body = p.one(
+        (
+            "WITH k WHERE NOT EXISTS { (:C {x: k}) } CREATE (:C {x: k})",
+            f"{found} OPTIONAL MATCH (n)-[r:R]->() DELETE r WITH DISTINCT n CREATE (n)-[:R]->(:C)",
+            f"{found} MATCH (n)--(m) WITH n, max(m.y) AS top SET n.y = top + 1",
+        )
+    )
+    return f"UNWIND {keys} AS k CALL (k) {{ {body} }}"
+
+
 def type_scan(p: Pieces) -> str:
     step = p.one(("-[r{}]->", "<-[r{}]-", "-[r{}]-")).format(p.one((":R", ":S", ":T", ":T|S")))
     more = p.one(("", f", {p.hop('b', 'c')}", f" WHERE {p.either('r')}"))
@@ -968,6 +981,7 @@ BIASED: Final[dict[str, Biased]] = {
         merge_by_key,
         plan_by_names,
         batch_updates,
+        waves,
         type_scan,
         smaller_end,
         run_once,

@@ -1,0 +1,390 @@
+"""Record what each outer row of an inner plan reads and writes, while many rows run together.
+
+A *mark* says that a row has accessed a *thing*. Besides elements, things are the questions whose answers a write can
+change: the nodes with an index key or a label, a node's relationships of one type, and those between two nodes. So a
+row that found nothing still conflicts with a row that creates what it was looking for.
+
+Things are hashed to integers. A collision only orders two rows needlessly. Reads are taken from the batches that enter
+and leave operators, so an operator that is not listed here may read anything, and ends the attempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from enum import IntEnum
+from typing import Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.batch import Batch
+from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.values import Value
+from memoradb.storage.view import Direction, Element, IndexDefinition
+
+from ...kernels.compile import compile_expression
+from ...plan.expr import Expr
+from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, UpdateItem
+from ..paths.expand import Expand, ExpandInto, ProjectEndpoints
+from ..rows.aggregate import Aggregation
+from ..rows.distinct import Distinct
+from ..rows.eager import Eager
+from ..rows.filter import BoundNodes, Filter
+from ..rows.hash_join import HashJoin
+from ..rows.limit import Limit, Skip
+from ..rows.project import Project
+from ..rows.sort import Sort, Top
+from ..rows.union import Union
+from ..rows.unwind import Unwind
+from ..rows.value_join import ValueJoin
+from ..rows.weights import ApplyWeights, ExpandWeights
+from ..runtime.context import Context
+from ..runtime.operator import Frame, Operator
+from ..runtime.traversal import element_slots, with_nodes
+from ..runtime.turns import columns_with_elements
+from ..scans.index_lookup import Lookup, spread
+from ..scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
+from ..scans.index_search import NodeIndexSearch
+from ..scans.node_scan import ArgumentScan, NodeScan
+from ..subqueries.apply import Apply, Foreach
+from ..subqueries.by_names import ByNames
+from ..subqueries.uncorrelated import Once
+from .merge import Merge
+from .merge_keys import hashable, zipped
+from .update import Create, Delete, Update, end_slots, gather_elements
+
+_ROW_OPERATORS: Final = (
+    *(ArgumentScan, Project, Filter, BoundNodes, Unwind, Eager, Union, ExpandWeights, ApplyWeights),
+    *(Aggregation, Distinct, Sort, Top, Skip, Limit, HashJoin, ValueJoin, Apply, Foreach, Once, ByNames),
+)
+"""These read only the elements in their input, which the operators that bound them have marked."""
+_NODE_SEARCHES: Final = (NodeIndexSeek, NodeIndexSearch, NodeIndexRange, NodeIndexPrefix, NodeById, NodeScan)
+TRACEABLE: Final = frozenset(
+    (*_ROW_OPERATORS, *_NODE_SEARCHES, Expand, ExpandInto, ProjectEndpoints, Create, Merge, Update, Delete)
+)
+
+MARKS_PER_ROW_MAX: Final = 512
+"""The mean number of marks at which an attempt ends. A row that touches so much loses little by running alone."""
+
+_ANY: Final = ""
+"""Stands for every label or type. No name is empty."""
+_SIDES: Final = {
+    Direction.OUT: (Direction.OUT,),
+    Direction.IN: (Direction.IN,),
+    Direction.BOTH: (Direction.OUT, Direction.IN),
+}
+
+
+class Access(IntEnum):
+    """How a row uses a thing. Two reads do not conflict, and neither do two changes of a set's members."""
+
+    READ = 0
+    CHANGE_MEMBERS = 1
+    WRITE = 2
+
+
+class Marks(Struct, frozen=True):
+    """Accesses, as parallel arrays."""
+
+    rows: IntArray
+    things: IntArray
+    accesses: IntArray
+
+
+class Untraceable(Exception):
+    """The reads of the rows cannot be told apart, or are too many."""
+
+
+class _Running(Struct, frozen=True):
+    """An operator that is computing its next batch."""
+
+    operator: Operator
+    argument: Batch
+    rows: IntArray
+    """The outer row of each argument row, or, if the frame ``is_shared``, all the outer rows that it serves."""
+    is_shared: bool
+
+
+class Footprints:
+    """The marks of one attempt. Implements ``runtime.context.Trace``.
+
+    A write to a node is marked only under the indexes and labels in ``searched``, which all attempts of a clause share.
+    """
+
+    def __init__(self, context: Context, rows: Batch, arguments: Sequence[str], searched: set[IndexDefinition | str]):
+        self._context = context
+        self._view = context.overlay or context.view  # looking at the graph here is no read of the transaction
+        self._indexes = {index.name: index for index in self._view.indexes()}
+        self._searched = searched
+        self._has_written_nodes = False
+        self._stack: list[_Running] = []
+        self._marks: list[tuple[IntArray, IntArray, Access]] = []
+        self._room = MARKS_PER_ROW_MAX * rows.length
+        self.is_complete = True
+        """False if a search was first seen after a write that it might conflict with. The next attempt will know it."""
+        self.wave = np.arange(rows.length)
+        """The outer rows that are running."""
+        for name in columns_with_elements(rows, arguments, context):
+            for element, slots, positions in self._elements(rows.columns[name]):
+                self._mark(element, slots, positions, Access.READ)
+
+    def marks(self) -> Marks:
+        """Return all marks so far."""
+        empty = np.zeros(0, np.int64)
+        return Marks(
+            rows=np.concatenate([empty, *(rows for rows, _, _ in self._marks)]),
+            things=np.concatenate([empty, *(things for _, things, _ in self._marks)]),
+            accesses=np.repeat(
+                np.array([access for _, _, access in self._marks], np.int64),
+                [len(rows) for rows, _, _ in self._marks],
+            ),
+        )
+
+    # --- following the operators
+
+    def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]:
+        """Run an operator, and mark what it binds and what its consumer will look for."""
+        if type(operator) not in TRACEABLE:
+            raise Untraceable
+        rows, is_shared = self._rows_of(frame)
+        return self._followed(_Running(operator, frame.argument, rows, is_shared), frame)
+
+    def _rows_of(self, frame: Frame) -> tuple[IntArray, bool]:
+        if not self._stack:
+            return self.wave, False
+        caller = self._stack[-1]
+        if caller.is_shared or frame.argument is caller.argument:
+            return caller.rows, caller.is_shared
+        if frame.outer_rows is not None:
+            return caller.rows.take(frame.outer_rows), False
+        if len(caller.rows) == 1:
+            return caller.rows.repeat(frame.n), False
+        return caller.rows, True  # such as the side of a join that all rows use
+
+    def _followed(self, running: _Running, frame: Frame) -> Iterator[Batch]:
+        stack = self._stack
+        batches: Iterator[Batch] | None = None
+        while True:
+            stack.append(running)
+            try:
+                batches = batches or running.operator.run(frame, self._context)
+                batch = next(batches, None)
+                if batch is None:
+                    return
+                self._mark_bound(running.operator, batch)
+            finally:
+                stack.pop()
+            if stack and getattr(stack[-1].operator, "input", None) is running.operator:
+                self._mark_sought(stack[-1].operator, batch)
+            yield batch
+
+    # --- reads
+
+    def _mark_bound(self, operator: Operator, batch: Batch) -> None:
+        """Mark the elements that an operator has found. A scan's own mark covers all of its nodes."""
+        match operator:
+            case NodeIndexSeek() | NodeIndexSearch() | NodeById():
+                names = (operator.variable,)
+            case Expand() | ExpandInto():
+                names = (operator.relationship, operator.target)
+            case ProjectEndpoints():
+                names = (operator.source, operator.target)
+            case _:
+                return
+        for name in names:
+            if name in batch.columns:
+                for element, slots, positions in self._elements(batch.columns[name]):
+                    self._mark(element, slots, batch.rows().take(positions), Access.READ)
+
+    def _mark_sought(self, operator: Operator, batch: Batch) -> None:
+        """Mark the questions that an operator will ask for a batch of its input."""
+        match operator:
+            case NodeIndexSeek(index=index, value=value, many=many):
+                rows, values = self._values(value, many, batch)
+                self._mark_keys(index, rows, [values])
+            case NodeIndexSearch(lookup=Lookup(is_one_value=True, index=index), values=values):
+                self._mark_keys(index, batch.rows(), [self._values(value, False, batch)[1] for value in values])
+            case NodeById(value=value, many=many):
+                rows, values = self._values(value, many, batch)
+                self._mark("id", np.array(operator.search.numbers(values), np.int64), rows, Access.READ)
+            case NodeIndexRange(index=index) | NodeIndexPrefix(index=index) | NodeIndexSearch(lookup=Lookup(index)):
+                self._mark_scan(self._indexes[index].labels[0], batch)
+            case NodeIndexSearch():
+                self._mark_scan(_ANY, batch)
+            case NodeScan(labels=labels):
+                self._mark_scan(labels[0] if labels else _ANY, batch)
+                return  # its other labels can change only on nodes of the first
+            case Expand():
+                batch, (sources,) = with_nodes(batch, operator.source)
+                for side in _SIDES[operator.direction]:
+                    for name in operator.types or (_ANY,):
+                        self._mark((side, name), sources, batch.rows(), Access.READ)
+                self._mark_label_test(operator.target_labels, batch)
+                return
+            case ExpandInto():
+                batch, (sources, targets) = with_nodes(batch, operator.source, operator.target)
+                self._mark("pair", _pairs(sources, targets), batch.rows(), Access.READ)
+                return
+            case _:
+                return
+        self._mark_label_test(operator.labels, batch)
+
+    def _values(self, expr: Expr, is_list: bool, batch: Batch) -> tuple[IntArray, list[Value]]:
+        """Return the values that a search looks for, each with its row."""
+        values = compile_expression(expr)(batch, self._context).values()
+        if not is_list:
+            return batch.rows(), values
+        positions, items = spread(values)
+        return batch.rows().take(positions), items
+
+    def _mark_keys(self, name: str, rows: IntArray, values: list[list[Value]]) -> None:
+        self._note_search(self._indexes[name])
+        self._mark(("key", name), _hashes(values), rows, Access.READ)
+
+    def _mark_scan(self, label: str, batch: Batch) -> None:
+        self._note_search(label)
+        self._mark_whole(("label", label), batch.rows(), Access.READ)
+
+    def _note_search(self, subject: IndexDefinition | str) -> None:
+        if subject not in self._searched:
+            self._searched.add(subject)
+            self.is_complete &= not self._has_written_nodes
+
+    def _mark_label_test(self, labels: Sequence[str], batch: Batch) -> None:
+        """An operator never shows the nodes that lack its labels, so it depends on all changes of those labels."""
+        for label in (*labels, _ANY) if labels else ():
+            self._mark_whole(("relabelled", label), batch.rows(), Access.READ)
+
+    # --- writes
+
+    @contextmanager
+    def updating(self, batch: Batch, items: Sequence[UpdateItem]) -> Generator[None]:
+        """Mark the targets of SET or REMOVE items, with their keys before and after the block."""
+        rows = batch.rows()
+        nodes: list[tuple[IntArray, IntArray]] = []
+        for target in dict.fromkeys(item.target for item in items):
+            for element, slots, positions in self._elements(compile_expression(target)(batch, self._context)):
+                self._mark(element, slots, rows.take(positions), Access.WRITE)
+                if element is Element.NODE:
+                    nodes.append((slots, rows.take(positions)))
+        for item in items:
+            if isinstance(item, SetLabelsItem):
+                for label in (_ANY,) if item.dynamic else item.labels:
+                    self._mark_whole(("relabelled", label), rows, Access.CHANGE_MEMBERS)
+        for slots, its_rows in nodes:
+            self._mark_entries(slots, its_rows)
+        yield
+        for slots, its_rows in nodes:
+            self._mark_entries(slots, its_rows)
+
+    def created(self, batch: Batch, elements: Iterable[NewNode | NewRelationship]) -> None:
+        """Mark the questions that new elements answer. Another row can reach them in no other way."""
+        for new in elements:
+            column = batch.columns[new.variable]
+            if isinstance(new, NewNode):
+                self._mark_entries(element_slots(column, Kind.NODE)[0], batch.rows())
+                continue
+            slots, _ = element_slots(column, Kind.RELATIONSHIP)
+            ends = end_slots(batch.columns, new.source), end_slots(batch.columns, new.target)
+            self._mark_adjacency(slots, ends, batch.rows())
+
+    def deleting(self, batch: Batch, columns: Iterable[Column]) -> None:
+        """Mark the elements that are about to be deleted, with the relationships of the nodes."""
+        view = self._view
+        for column in columns:
+            for element, slots, positions in self._elements(column):
+                rows = batch.rows().take(positions)
+                self._mark(element, slots, rows, Access.WRITE)
+                if element is Element.NODE:
+                    slots, rows = self._live(slots, rows)
+                    self._mark_entries(slots, rows)
+                    self._mark("id", view.ids(Element.NODE, slots), rows, Access.CHANGE_MEMBERS)
+                    self._require_room(int(view.degrees(slots, None, Direction.BOTH).sum()))
+                    attached = view.expand(slots, None, Direction.BOTH)
+                    slots, rows = attached.relationship, rows.take(attached.source_position)
+                    self._mark(Element.RELATIONSHIP, slots, rows, Access.WRITE)
+                if len(slots):
+                    self._mark_adjacency(slots, view.endpoints(slots), rows)
+
+    def _mark_entries(self, slots: IntArray, rows: IntArray) -> None:
+        """Mark the labels and index keys under which nodes can be found at the moment."""
+        self._has_written_nodes = True
+        slots, rows = self._live(slots, rows)
+        for subject in self._searched:
+            label = subject if isinstance(subject, str) else subject.labels[0]
+            members = np.arange(len(slots)) if label == _ANY else np.flatnonzero(self._view.has_label(slots, label))
+            if not len(members):
+                continue
+            if isinstance(subject, str):
+                self._mark_whole(("label", label), rows.take(members), Access.CHANGE_MEMBERS)
+                continue
+            values = [self._view.property(Element.NODE, slots.take(members), key).values() for key in subject.keys]
+            self._mark(("key", subject.name), _hashes(values), rows.take(members), Access.CHANGE_MEMBERS)
+
+    def _mark_adjacency(self, slots: IntArray, ends: tuple[IntArray, IntArray], rows: IntArray) -> None:
+        """Mark the neighbourhoods that gain or lose these relationships."""
+        codes, names = self._view.coded_types(slots)
+        for side, nodes in zip(_SIDES[Direction.BOTH], ends, strict=True):
+            self._mark((side, _ANY), nodes, rows, Access.CHANGE_MEMBERS)
+            salts = np.array([hash((side, name)) for name in names], np.int64)
+            self._add(nodes + salts.take(codes), rows, Access.CHANGE_MEMBERS)
+        self._mark("pair", _pairs(*ends), rows, Access.CHANGE_MEMBERS)
+
+    def _live(self, slots: IntArray, rows: IntArray) -> tuple[IntArray, IntArray]:
+        if not self._context.writer.counters.nodes_deleted:
+            return slots, rows
+        is_live = np.fromiter(map(self._view.node_is_live, slots.tolist()), np.bool_, len(slots))
+        return slots.compress(is_live), rows.compress(is_live)
+
+    # --- marks
+
+    def _elements(self, column: Column) -> list[tuple[Element, IntArray, IntArray]]:
+        """Return the nodes and the relationships in a column, also inside lists and paths, with their positions."""
+        if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
+            slots, positions = element_slots(column, column.kind)
+            element = Element.NODE if column.kind == Kind.NODE else Element.RELATIONSHIP
+            return [(element, slots, np.arange(len(slots)) if positions is None else positions)]
+        found: dict[Element, list[tuple[int, int]]] = {Element.NODE: [], Element.RELATIONSHIP: []}
+        for position, value in enumerate(column.values()):
+            nodes, relationships = set[int](), set[int]()
+            gather_elements(value, nodes, relationships)
+            found[Element.NODE] += ((slot, position) for slot in nodes)
+            found[Element.RELATIONSHIP] += ((slot, position) for slot in relationships)
+            self._require_room(sum(map(len, found.values())))
+        return [(element, *np.array(pairs, np.int64).T) for element, pairs in found.items() if pairs]
+
+    def _mark(self, kind: Hashable, values: IntArray, rows: IntArray, access: Access) -> None:
+        self._add(values + hash(kind), rows, access)
+
+    def _mark_whole(self, thing: Hashable, rows: IntArray, access: Access) -> None:
+        self._add(np.full(len(rows), hash(thing)), rows, access)
+
+    def _add(self, things: IntArray, rows: IntArray, access: Access) -> None:
+        """Record marks of ``rows``, which are argument rows of the running operator, or else outer rows."""
+        running = self._stack[-1] if self._stack else None
+        if running is not None and running.is_shared:
+            things = np.unique(things)
+            self._require_room(len(things) * len(running.rows))
+            rows = running.rows.repeat(len(things))
+            things = np.tile(things, len(running.rows))
+        elif running is not None:
+            rows = running.rows.take(rows)
+        self._require_room(len(rows))
+        self._room -= len(rows)
+        self._marks.append((rows, things, access))
+
+    def _require_room(self, count: int) -> None:
+        if count > self._room:
+            raise Untraceable
+
+
+def _pairs(one: IntArray, other: IntArray) -> IntArray:
+    """Return a number for each unordered pair of nodes."""
+    return (np.minimum(one, other) << 32) + np.maximum(one, other)
+
+
+def _hashes(columns: list[list[Value]]) -> IntArray:
+    """Return a number for each row of values, which is the same where the values are equal."""
+    keys = zipped([hashable(values) for values in columns], len(columns[0]))
+    return np.fromiter(map(hash, keys), np.int64, len(keys))
