@@ -18,8 +18,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-from memoradb.core.locks import SectionLock
-
 FORMAT: Final = 5
 """Version of the file format, included in the file name. Increment it when the format changes."""
 
@@ -209,18 +207,15 @@ def cache_directory() -> Path:
     return Path(base) / "memoradb"
 
 
-_lock = SectionLock()
 _tables: Tables | None = None
 
 
 def load() -> Tables:
     """Return the tables for the current grammar: from the package, from the cache, or newly generated."""
     global _tables
-    with _lock:
-        if _tables is None:
-            grammar = grammar_text()
-            _tables = parse_tables(_text(grammar))
-        return _tables
+    if _tables is None:  # loading twice does no harm, whereas a lock could be held across a fork or by a finalizer
+        _tables = parse_tables(_text(grammar_text()))
+    return _tables
 
 
 def _text(grammar: str) -> str:
