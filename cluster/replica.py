@@ -65,6 +65,8 @@ LOAN_SECONDS: Final = 10
 """How long a purge waits for the voter to lend it the log, before it fails and is retried."""
 RENEWAL_NS: Final = 900_000_000
 """The value of ``age_ns`` from which a replica asks for a read index by itself."""
+PROGRESS_NS: Final = 250_000_000
+"""The time between reports of progress in a long entry."""
 _FAR: Final = 1 << 62
 _UNKNOWN: Final = "The change is not known to be committed, and may never be."
 
@@ -115,7 +117,8 @@ class Replica:
         self._met_at = _FAR
         """The voter's commit index when they first met. Requests for hashes up to it are outdated."""
         self._turns = 0
-        """Calls of ``hear``, which show that the voter is alive."""
+        """Calls of ``hear``, which show that the voter is alive, and reports of the work that keeps it unheard."""
+        self._progress_due_ns = 0
         self._grant: words.Lead | None = None
         self._unsent: list[Entry] = []
         """Proposals that wait for the previous batch to commit."""
@@ -148,6 +151,7 @@ class Replica:
             history_cache,
             self._log,
             self._log.members,
+            self.note_progress,
         )
         assert self.engine.checkpointer is not None and self.engine.space is not None
         self._checkpointer, self._space = self.engine.checkpointer, self.engine.space
@@ -201,6 +205,14 @@ class Replica:
             self._words.append(word)
         self.on_words()
 
+    def note_progress(self) -> None:
+        """Tell the voter and waiting commits that an entry is being applied. Any thread may call this often."""
+        now_ns = self._clock.monotonic_ns()
+        if now_ns >= self._progress_due_ns:
+            self._progress_due_ns = now_ns + PROGRESS_NS
+            self._turns += 1
+            self._say(words.Progress())
+
     def _flush(self) -> None:
         if self._words:
             self.on_words()
@@ -212,6 +224,7 @@ class Replica:
             StorageError: the graph cannot follow the log, and the engine must stop.
         """
         self._turns += 1
+        self._progress_due_ns = self._clock.monotonic_ns() + PROGRESS_NS  # short entries need no report
         with suppress(DatabaseClosed):
             for word in said:
                 if isinstance(word, words.Welcome):
@@ -449,6 +462,8 @@ class Replica:
         while engine.position < position:  # the group was faster than the thread that is applying the change
             if engine.failure is not None:
                 raise ReadOnlyDatabase(engine.failure)
+            if engine.position > self.committed:
+                self._advance(engine.position)  # the changes before a long one need not wait for it
             self._clock.sleep(100_000)
             engine.publish(position)
         self._advance(position)
@@ -484,7 +499,8 @@ class Replica:
         """Return to the committed state, because the log has not kept the changes after it."""
         self._give_up(ProposalDropped, "Leadership changed, and the change was not committed.")
         try:
-            store = LogRecords(self._vfs, self._path, self._uuid).state_at(self.committed, self._background)
+            with self.engine.reporting_progress():
+                store = LogRecords(self._vfs, self._path, self._uuid).state_at(self.committed, self._background)
         except (StorageError, HistoryUnavailable):
             self._load(self.committed)  # the voter may have replaced the log with a checkpoint
         else:

@@ -305,6 +305,8 @@ class Voter:
                     self._drafts += word.entries
             case words.Pong():
                 feed.pong(word.is_disk_low)
+            case words.Progress():
+                feed.progress()
             case words.Cramped():
                 self._cramped_until = self.core.clock + CRAMPED_TICKS
             case words.AskRead():
@@ -463,6 +465,14 @@ class Voter:
             and not (self.is_changing or core.configuration.auto_leave or feed.is_silent or self._queue.is_full)
         )
 
+    @property
+    def _is_grant_unheard(self) -> bool:
+        """Whether the engine has not got to its grant, because it is applying a long entry of an earlier leader."""
+        grant, feed = self._grant, self._feed
+        if grant is None or feed is None:
+            return False
+        return feed.is_applying and feed.confirmed < grant.index == self.core.log.last_index
+
     def _fits(self, word: words.Propose) -> bool:
         """Return whether a proposal was made under the current grant, for the next index."""
         following = self.core.log.last_index + len(self._drafts) + 1
@@ -520,11 +530,11 @@ class Voter:
             requests.append(b"")  # without an entry in flight, nothing would show how the other disks do
         if not (self._change or self._successor or requests or self._queue.is_full):
             return
-        if self._successor and self._gives_grace():
+        if self._successor and not self._is_grant_unheard and self._gives_grace():
             return
         self._pause()
         # The engine may be waiting for the stalled disk, too.
-        if self.stall.is_stalled or (self._feed is not None and self._feed.is_silent):
+        if self.stall.is_stalled or self._is_grant_unheard or (self._feed is not None and self._feed.is_silent):
             self._revoke()
         if self._grant is not None:
             return
@@ -547,7 +557,7 @@ class Voter:
         if self._queue.is_full:
             return NEVER
         listing = self.roster.members.get(self.core.id)
-        is_behind = self._feed is None or (self._grant is None and self._feed.is_behind)
+        is_behind = self._feed is None or (self._grant is None and self._feed.is_behind) or self._is_grant_unheard
         is_unfit = is_behind or self.is_leaving or self.trouble or (listing is not None and listing.drained)
         is_cramped = self.core.clock < self._cramped_until
         return RELUCTANCE * self.core.config.election_ticks if is_unfit or is_cramped else 0

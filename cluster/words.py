@@ -73,6 +73,10 @@ class Pong(_Word, frozen=True):
     is_disk_low: bool
 
 
+class Progress(_Word, frozen=True):
+    """The engine is getting on with a long entry, and so cannot answer ``Ping`` yet. This confirms no entry."""
+
+
 class Cramped(_Word, frozen=True):
     """A write was refused for lack of disk space, so another member should lead."""
 
@@ -230,6 +234,7 @@ EngineWord: TypeAlias = (
     | AskRead
     | Want
     | Pong
+    | Progress
     | Cramped
     | Checkpointed
     | EndSegment

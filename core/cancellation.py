@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import Final
@@ -98,6 +98,22 @@ class Cancellation:
             raise DeadlineExceeded("The statement ran longer than its time limit.", hint=self._hint)
         for other in self._others:
             other.check()
+
+
+class Reporting(Cancellation):
+    """The token of work that must not stop half-way. Each check shows progress, and is passed on to ``others``."""
+
+    def __init__(self, clock: Clock, on_progress: Callable[[], None], others: Sequence[Cancellation] = ()) -> None:
+        super().__init__(clock, others=others)
+        self._on_progress = on_progress
+
+    def check(self) -> None:
+        self._on_progress()
+        for other in self._others:
+            other.check()
+
+    def check_asleep(self) -> None:
+        """Waiting is no progress."""
 
 
 CURRENT: Final[ContextVar[Cancellation | None]] = ContextVar("cancellation", default=None)

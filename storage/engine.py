@@ -27,7 +27,7 @@ from weakref import ref
 from msgspec.structs import replace
 
 from memoradb.core import sections
-from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled, uninterrupted
+from memoradb.core.cancellation import CURRENT, Cancellation, Reporting, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConfigurationError,
@@ -135,6 +135,7 @@ class Engine:
         history_cache: int = HISTORY_VIEW_BYTES,
         log: CheckpointLog | None = None,
         members: Callable[[], str] = str,
+        on_progress: Callable[[], None] | None = None,
     ) -> None:
         """Assemble an engine from its parts. Use ``open`` unless you supply a custom sequencer.
 
@@ -151,8 +152,10 @@ class Engine:
             history_cache: see ``open``.
             log: the log that the sequencer writes to, or None in memory.
             members: returns the cluster membership to record in checkpoints.
+            on_progress: called now and then while a changeset is being applied, with the writer lock held.
         """
         self.store = store
+        self._on_progress = on_progress
         self.cache_listeners: list[Callable[[], None]] = []
         """Called to drop what refers to the store's values or files, when it is purged, replaced or unmapped."""
         self.path = path
@@ -705,7 +708,10 @@ class Engine:
                 must_lock = not transaction.keep_lock()
                 if must_lock:
                     self.writer_lock.acquire(partial(self._check_waiting, transaction))
-                previous = CURRENT.set(paced and paced.for_commit())  # a commit must not stop half-way
+                applying = paced and paced.for_commit()  # a commit must not stop half-way
+                if self._on_progress is not None:
+                    applying = Reporting(self._clock, self._on_progress, (applying,) if applying else ())
+                previous = CURRENT.set(applying)
                 try:
                     if must_lock:
                         transaction.check_committable()
@@ -930,7 +936,7 @@ class Engine:
         Raises:
             CorruptionError: a changeset cannot be decoded. The database refuses writes until it is reopened.
         """
-        with self._overtaking():
+        with self._overtaking(), self.reporting_progress():
             replay, size, began = Replay(self.store, keep_undo=True), 0, self._clock.monotonic_ns()
             try:
                 for position, transaction, time_us, payload in changes:
@@ -951,6 +957,15 @@ class Engine:
                 if self.store.folds_elsewhere:
                     self.checkpointer.touch()
             self.reclaimer.touch()
+
+    @contextmanager
+    def reporting_progress(self) -> Generator[None]:
+        """Let the checks for cancellation in a block, which cannot be cancelled, call ``on_progress``."""
+        previous = CURRENT.set(self._on_progress and Reporting(self._clock, self._on_progress))
+        try:
+            yield
+        finally:
+            CURRENT.reset(previous)
 
     def replace_store(self, store: GraphStore, checkpointed: int | None = None) -> None:
         """Continue with ``store``, a committed state at or after the published one, dropping unpublished changes.

@@ -23,7 +23,7 @@ PING_TICKS: Final = 10
 BEHIND_TICKS: Final = 30
 """Time without an answer after which the engine counts as behind."""
 SILENT_TICKS: Final = 1_000
-"""Time without an answer after which the engine counts as stuck. One large sort can stop it for seconds."""
+"""Time without an answer or progress after which the engine counts as stuck. One large sort can stop it for seconds."""
 
 
 class Feed:
@@ -45,6 +45,8 @@ class Feed:
         self._own_term = self._own_first = 0
         """The commands of this term from this index on came from this session."""
         self._sent_at = self._pinged_at = core.clock - PING_TICKS
+        self._progress_at: int | None = None
+        """When the engine last reported progress, if it has since it last answered."""
         self._bytes = 0
         """Size of the entries that the engine has not confirmed."""
         self._pinged_bytes: int | None = None
@@ -57,7 +59,13 @@ class Feed:
     @property
     def is_silent(self) -> bool:
         """Whether the engine seems to be stuck."""
-        return self._silence >= SILENT_TICKS
+        has_progressed = self._progress_at is not None and self._core.clock - self._progress_at < SILENT_TICKS
+        return self._silence >= SILENT_TICKS and not has_progressed
+
+    @property
+    def is_applying(self) -> bool:
+        """Whether the engine is behind because of a long entry."""
+        return self._progress_at is not None and self._silence >= BEHIND_TICKS
 
     @property
     def is_behind(self) -> bool:
@@ -90,6 +98,11 @@ class Feed:
         self.confirmed = self._pinged_index
         self._bytes -= self._pinged_bytes or 0
         self._pinged_bytes, self.is_disk_low = None, is_disk_low
+        self._progress_at = None
+
+    def progress(self) -> None:
+        """Take a report that the engine is applying a long entry."""
+        self._progress_at = self._core.clock
 
     def work(self) -> None:
         """Send what is due."""

@@ -7,7 +7,9 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
@@ -20,7 +22,9 @@ import memoradb
 from memoradb.cluster.founding import found
 from memoradb.cluster.member import RunningMember, open_member
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
+from memoradb.cluster.voting.feed import SILENT_TICKS
 from memoradb.consensus.raft.membership import Configuration
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ConfigurationError, ConsensusError, DatabaseLocked, TransactionError
 from memoradb.server.app import Server
 from memoradb.server.config import ServerConfig
@@ -30,6 +34,7 @@ from memoradb.server.peers.tls import MEMBER
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import Seat, write_identity
+from memoradb.storage.store import apply
 from tests.ports import free_port
 from tests.waiting import eventually
 
@@ -83,6 +88,33 @@ def test_a_write_that_does_not_fit_on_the_leader_goes_to_the_next(members: Membe
         space.look()
         with memoradb.connect(urls[leader.number], retry_seconds=60) as client:
             assert client.execute("CREATE (:Roomy) RETURN 1").value()
+
+
+@pytest.mark.soak
+def test_a_long_entry_deposes_no_leader_and_fails_no_write(members: Members, monkeypatch) -> None:
+    leader = leader_of(members)
+    term = leader.leading
+    troubles = set()
+    set_labels = apply._set_labels
+
+    def slowly(*arguments):
+        for _ in range(10 * (SILENT_TICKS // 100 + 3)):  # longer than a voter and a commit wait for a silent engine
+            time.sleep(0.1)
+            check_cancelled()
+            troubles.update(member.replica.status.trouble for member in members.values())
+        set_labels(*arguments)
+
+    leader.database.execute("CREATE (:Long)")
+    monkeypatch.setattr(apply, "_set_labels", slowly)
+    with ThreadPoolExecutor() as pool:
+        long = pool.submit(leader.database.execute, "MATCH (n:Long) SET n:Changed")
+        while not long.done():
+            leader.database.execute("CREATE (:Tick)")
+        long.result()
+    for member in members.values():
+        member.replica.read_index().result(60)
+    troubles.update(member.replica.status.trouble for member in members.values())
+    assert (leader.leading, troubles) == (term, {""})
 
 
 @contextmanager

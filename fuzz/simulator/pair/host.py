@@ -6,17 +6,17 @@ import random
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from itertools import count
+from itertools import chain, count
 from typing import TYPE_CHECKING, Final
 
 from memoradb.cluster.founding import found
 from memoradb.cluster.jobs import Job, Lane
 from memoradb.cluster.management.status import Condition
-from memoradb.cluster.replica import Replica
+from memoradb.cluster.replica import PROGRESS_NS, Replica
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.cluster.voter import Voter
 from memoradb.cluster.voting.feed import BEHIND_TICKS
-from memoradb.cluster.words import Hello, Ping, Pong, Word
+from memoradb.cluster.words import Apply, Hello, Ping, Pong, Word
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.member import Member
 from memoradb.consensus.raft.core import NEVER
@@ -64,6 +64,10 @@ class StorageHost:
         self.link_us = LINK_US
         self.is_stalled = False
         """Whether the engine's process is suspended."""
+        self.apply_us: dict[int, int] = {}
+        """By their indexes, the time that long entries take to apply. The engine reports its progress meanwhile."""
+        self._applying: EngineProcess | None = None
+        """The engine, while it is inside such an entry."""
         self.is_disk_hanging = False
         """Whether the voter's disk work waits."""
         self._to_engine = Pipe(cluster.schedule, self._engine_runs, self._engine_hears)
@@ -241,6 +245,9 @@ class StorageHost:
     # --- the engine
 
     def _engine_runs(self) -> bool:
+        return self._engine_lives() and self._applying is not self.engine
+
+    def _engine_lives(self) -> bool:
         return self.engine is not None and not (self.is_stalled or self.node.is_paused)
 
     def kill_engine(self) -> None:
@@ -279,7 +286,33 @@ class StorageHost:
 
     def _engine_hears(self, said: list[Word]) -> None:
         self.node.events += 1
+        if self.apply_us and (duration_us := self._take_duration(said)):
+            self._applying = self.engine
+            self._apply_slowly((self.engine, said, duration_us))
+            return
         self.in_engine(lambda engine: engine.replica.hear(said) if said else engine.replica.disconnect())
+
+    def _take_duration(self, said: list[Word]) -> int:
+        batches = (word.entries for word in said if isinstance(word, Apply))
+        return sum(self.apply_us.pop(entry.index, 0) for entry in chain.from_iterable(batches))
+
+    def _apply_slowly(self, state: tuple[EngineProcess | None, list[Word], int]) -> None:
+        """Spend a step on long entries. Their words take effect after the last step, and later ones wait for that."""
+        engine, said, left_us = state
+        if engine is None or engine is not self.engine:
+            return
+        if left_us <= 0:
+            self._applying = None
+            self._engine_hears(said)
+            self._to_engine.flush()
+            return
+        step_us = PROGRESS_NS // 1_000
+        if self._engine_lives():
+            left_us -= step_us
+            engine.replica.note_progress()
+            if reports := engine.replica.take():
+                self._send(self._to_voter, reports)
+        self._cluster.schedule.after(step_us, self._apply_slowly, (engine, said, left_us))
 
     def write(self, command: Command, done: Written) -> None:
         self.in_engine(lambda engine: engine.write(command, done))

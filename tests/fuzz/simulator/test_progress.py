@@ -1,4 +1,4 @@
-"""A simulated cluster keeps writing beside a stalled disk or a wrong clock, and names the member."""
+"""A simulated cluster keeps writing beside a stalled disk, a wrong clock or a long entry, and names the culprit."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def started(seed):
 def wait(cluster, seconds):
     """Return whether a write began and succeeded in that time."""
     began = cluster.schedule.now
-    cluster.schedule.run(began + seconds * SECOND)
+    cluster.schedule.run(began + round(seconds * SECOND))
     return any(op.kind == "append" and op.outcome == "ok" and op.invoked > began for op in cluster.history)
 
 
@@ -66,3 +66,58 @@ def test_all_members_name_the_one_with_the_wrong_clock():
     wrong.heal()
     assert wait(cluster, 4) and not problems(wrong)
     cluster._check_agreement()
+
+
+def with_a_long_entry(seed, seconds=(60, 60, 60)):
+    """Return a cluster that has just committed an entry, which its leader and the two others apply in ``seconds``."""
+    cluster = started(seed)
+    leader = cluster.leader
+    index = leader.host.engine.replica._log.tail.index + 1
+    nodes = [leader, *(cluster.nodes[number] for number in (1, 2, 3) if number != leader.id)]
+    for node, duration in zip(nodes, seconds, strict=True):
+        node.host.apply_us[index] = duration * SECOND
+    cluster.write_once(leader, 2)
+    while leader.member.core.log.committed < index:
+        cluster.schedule.run(cluster.schedule.now + 100)
+    return cluster, nodes
+
+
+@pytest.mark.parametrize("seconds", [(60, 60, 60), (60, 15, 30)])
+def test_a_long_entry_deposes_no_leader_and_the_write_behind_it_succeeds(seconds):
+    cluster, (leader, *others) = with_a_long_entry(3, seconds)
+    term = leader.member.core.term
+    behind = len(cluster.history) - 1
+    wait(cluster, 50)
+    assert not problems(leader)
+    assert [node.member.core.reluctance > 0 for node in others] == [left > 50 for left in seconds[1:]]
+    assert cluster.history[behind].outcome == "unknown"
+    assert wait(cluster, 12)
+    assert (cluster.leader, leader.member.core.term) == (leader, term)
+    assert cluster.history[behind].outcome == "ok"
+    cluster._check_agreement()
+
+
+@pytest.mark.parametrize("survivors", [(20, 60), (60, 20)])
+@pytest.mark.parametrize("dies_after", [0, 5])
+def test_writes_resume_soon_after_the_first_survivor_has_applied_a_long_entry(dies_after, survivors):
+    cluster, (leader, *others) = with_a_long_entry(4, (60, *survivors))
+    wait(cluster, dies_after)
+    cluster.stop(leader.id, 1.0)
+    first = others[survivors.index(20)]
+    applied = first.host.applied
+    while first.host.apply_us or first.host._applying is not None:
+        wait(cluster, 0.1)
+    assert first.host.applied > applied
+    wait(cluster, 1.8)
+    cluster.write_once(first, 1)
+    written = len(cluster.history) - 1
+    wait(cluster, 0.2)
+    assert cluster.history[written].outcome == "ok"
+
+
+def test_a_leader_that_hangs_in_a_long_entry_is_replaced():
+    cluster, (leader, *_) = with_a_long_entry(5, (60, 3, 3))
+    wait(cluster, 5)
+    leader.host.is_stalled = True
+    assert wait(cluster, 13)
+    assert "engine" in problems(cluster.leader)[leader.id]
