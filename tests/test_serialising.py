@@ -172,6 +172,12 @@ def test_a_result_keeps_every_row_and_column(names, values):
     assert model.model_validate(result[3], from_attributes=True).model_dump(by_alias=True) == rows[3]
 
 
+def test_a_whole_result_is_not_taken_for_one_row(db):
+    result = db.execute("RETURN 'Ada' AS who")
+    assert answer(result, with_defaults(["who"])) is None
+    assert not hasattr(result, "who")
+
+
 def test_a_result_holds_every_kind_of_value(db):
     assert answer(db.execute(EVERY_KIND, {"rows": 1})) == [{text: shown for text, (_, shown) in EXPRESSIONS.items()}]
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, wraps
 from itertools import chain, islice, repeat
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, Self, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, NoReturn, Self, TypeAlias, TypeVar, cast
 
 from msgspec.structs import asdict
 
@@ -141,6 +141,13 @@ def _record_class(names: tuple[str, ...]) -> type[Record]:
     return type("Record", (_NamedRecord,), members)
 
 
+def _refuse_as_one_row(result: Result, name: str) -> NoReturn:
+    """Stop Pydantic from validating a whole result as one object, which it would fill with the model's defaults."""
+    if not name.startswith("_") and is_read_by_pydantic():
+        raise TypeError("A result is a list of rows. Declare a list as the response model, or return single().")
+    raise AttributeError(f"'Result' object has no attribute {name!r}", name=name, obj=result)
+
+
 class Result(Serializable, Sequence[Record]):
     """All rows of one statement. Iterating yields ``Record``s.
 
@@ -162,6 +169,8 @@ class Result(Serializable, Sequence[Record]):
         self._rows: list[Record] | None = None
         if not _knows_fastapi and "fastapi" in sys.modules:  # a program may import it after opening its database
             _knows_fastapi = register_with_fastapi(Result, *_WITHOUT_KEYS)
+            # Only now, because the method slows the reading of every attribute.
+            Result.__getattr__ = _refuse_as_one_row  # pyright: ignore[reportAttributeAccessIssue]
 
     @property
     def columns(self) -> tuple[str, ...]:
