@@ -3,13 +3,14 @@
     make bench-ingestion [ONLY=procedures,bodies+skewed] [SERVERS=DIR]
     make bench-against COMMIT=main ONLY=ingestion [STATEMENTS=procedures,bodies+skewed]
 
-Each run gets a new graph, and a statement that was planned before. Times are processor time, which leaves out waiting
+Each run gets a new graph, and a statement that has run once before. Times are processor time, which leaves out waiting
 for the disk: that of the calling thread for MemoraDB, and that of the server for FalkorDB.
 """
 
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import time
 from collections.abc import Generator
@@ -46,6 +47,7 @@ def prepared(statement: Statement, folder: Path) -> Generator[Run]:
             db.execute(text)
         db.execute(statement.text, {"rows": _first_rows(statement)})
         parameters = {"rows": statement.rows()}
+        gc.collect()  # or the run would pay for the graph before this one
 
         def run() -> list[tuple[object, ...]]:
             result = db.execute(statement.text, parameters)

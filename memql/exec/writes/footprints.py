@@ -327,7 +327,7 @@ class Footprints:
         codes, names = self._view.coded_types(slots)
         for side, nodes in zip(_SIDES[Direction.BOTH], ends, strict=True):
             self._mark((side, _ANY), nodes, rows, Access.CHANGE_MEMBERS)
-            salts = np.array([hash((side, name)) for name in names], np.int64)
+            salts = np.array([_offset((side, name)) for name in names], np.int64)
             self._add(nodes + salts.take(codes), rows, Access.CHANGE_MEMBERS)
         self._mark("pair", _pairs(*ends), rows, Access.CHANGE_MEMBERS)
 
@@ -355,10 +355,10 @@ class Footprints:
         return [(element, *np.array(pairs, np.int64).T) for element, pairs in found.items() if pairs]
 
     def _mark(self, kind: Hashable, values: IntArray, rows: IntArray, access: Access) -> None:
-        self._add(values + hash(kind), rows, access)
+        self._add(values + _offset(kind), rows, access)
 
     def _mark_whole(self, thing: Hashable, rows: IntArray, access: Access) -> None:
-        self._add(np.full(len(rows), hash(thing)), rows, access)
+        self._add(np.full(len(rows), _offset(thing)), rows, access)
 
     def _add(self, things: IntArray, rows: IntArray, access: Access) -> None:
         """Record marks of ``rows``, which are argument rows of the running operator, or else outer rows."""
@@ -377,6 +377,11 @@ class Footprints:
     def _require_room(self, count: int) -> None:
         if count > self._room:
             raise Untraceable
+
+
+def _offset(kind: Hashable) -> int:
+    """Return where the numbers of one kind of thing begin. A tuple spreads out hashes that are nearby addresses."""
+    return hash((kind,))
 
 
 def _pairs(one: IntArray, other: IntArray) -> IntArray:
