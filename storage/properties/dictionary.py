@@ -11,6 +11,7 @@ import zlib
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import chain, compress, pairwise, repeat
+from operator import ne
 from typing import Any, Final, overload
 
 import numpy as np
@@ -247,7 +248,17 @@ class _Lookup:
         order, places = hashed.argsort(), np.empty(len(hashed), np.int64)
         places[order] = self._hashes.searchsorted(hashed.take(order))  # ascending searches stay in the cache
         likely = self._hashes.take(places, mode="clip") == hashed
-        return {s: code for s in compress(strings, likely.tolist()) if (code := self.find(s)) >= 0}
+        asked = list(compress(strings, likely.tolist()))
+        codes = self._order.take(places.compress(likely)).tolist()
+        assert isinstance(self._strings, PackedStrings)
+        held = self._strings.decode(codes)
+        found = dict(zip(asked, codes, strict=True))
+        if held != asked:  # some hashes collide
+            for string in dict.fromkeys(compress(asked, map(ne, asked, held))):
+                found[string] = self.find(string)
+                if found[string] < 0:
+                    del found[string]
+        return found
 
 
 class LookedUp(ListColumn):

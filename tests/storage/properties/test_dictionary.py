@@ -1,5 +1,7 @@
 """Dictionary encoding of strings."""
 
+from zlib import crc32
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -8,6 +10,7 @@ from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.dictionary import PART, PackedStrings, StringDictionary, pack, unpack
 from tests.storage.internals import encode_section
+from tests.storage.work import calls_to
 
 
 @given(st.lists(st.text(max_size=3)), st.lists(st.text(max_size=3)))
@@ -78,3 +81,16 @@ def test_no_single_read_decodes_much_of_a_loaded_dictionary():
         assert loaded.memory_bytes - before < whole.memory_bytes / 10
     assert loaded.memory_bytes == whole.memory_bytes
     assert loaded.strings() == strings
+
+
+def test_stored_strings_are_looked_up_together_even_if_their_hashes_collide(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.properties.dictionary.PART", 8)
+    monkeypatch.setattr("memoradb.storage.properties.dictionary.PACKED_MIN", 8)
+    assert crc32(b"plumless") == crc32(b"buckeroo")
+    for colliding in (["plumless", "buckeroo"], ["plumless", "other"]):
+        strings = [*colliding, *map(str, range(62))]
+        sections = StringDictionary(list(strings)).dump("strings", len(strings))
+        loaded = StringDictionary.load([decode_section(memoryview(encode_section(s)), "f") for s in sections], 64)
+        asked = ["buckeroo", *strings[::-1], "buckeroo", "new"]
+        assert loaded.look_up(asked).codes.tolist() == [strings.index(s) if s in strings else -1 for s in asked]
+        assert calls_to(PackedStrings.__getitem__, loaded.look_up, asked) < len(strings) / 4
