@@ -196,6 +196,8 @@ def encode_column(column: Column) -> bytes:
         return _encode_strings(column.lengths, [column.text])
     out = bytearray()
     count = len(column)
+    if isinstance(column, ConstantColumn) and column.value is None and count:
+        return _encode_strings(np.full(count, -1, "<i4"), [])
     if isinstance(column, (ListColumn, ConstantColumn)):
         items = column.values()
         if type(next((value for value in items if value is not None), None)) in _NUMBERS:
@@ -218,10 +220,13 @@ def encode_column(column: Column) -> bytes:
         _encode_temporals(out, temporal)
         return bytes(out)
     values = column.values()
-    if values and set(map(type, values)) <= _STRINGS:
+    types = set(map(type, values))
+    if types == {str} and all(map(str.isascii, values)):  # a byte for each character, so one call encodes all
+        return _encode_strings(np.fromiter(map(len, values), "<i4", count), ["".join(values).encode("ascii")])
+    if values and types <= _STRINGS:
         raw = [b"" if v is None else v.encode("utf-8", "surrogatepass") if len(v) < HUGE else utf8(v) for v in values]
         lengths = np.fromiter(map(len, raw), "<i4", count)
-        if None in values:
+        if type(None) in types:
             lengths[[v is None for v in values]] = -1
         return _encode_strings(lengths, raw)
     if values and all(type(v) is list and v and type(v[0]) is float for v in values):
