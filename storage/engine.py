@@ -62,6 +62,7 @@ from .history import Answered, History
 from .history.commit_clock import CommitClock
 from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
+from .index import upkeep
 from .log.durability import check_durability
 from .log.io_thread import IoThread
 from .log.maintenance import IdleWatch
@@ -695,13 +696,13 @@ class Engine:
                     indexes = NewIndexes(overlay.base.plain, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else self._payload(changeset)
                 ready = changeset
-                if len(payload) >= PACED_BYTES_MIN or not payload:
+                # A short record can bring long texts under an index, by a label.
+                if len(payload) >= PACED_BYTES_MIN or not payload or changeset.labels:
                     created = changeset.new_relationships or changeset.new_nodes
-                    if payload or (created and created[0].count >= ROWS_MIN):
+                    if len(payload) >= PACED_BYTES_MIN or (created and created[0].count >= ROWS_MIN):
                         ready = prepared(self.store, changeset)
                     preparing = self.store.indexes.values()
-                    for index in preparing:
-                        index.prepare(ready)
+                    upkeep.prepare(self.store, preparing, ready)
                 prepared_ns = self._clock.monotonic_ns() - began
                 token = CURRENT.get()
                 paced = token if len(payload) >= PACED_BYTES_MIN else None

@@ -48,6 +48,8 @@ RELATIONSHIP_BYTES: Final = 64
 """Estimated size of a new relationship, excluding properties."""
 PATCH_BYTES: Final = 150
 """Estimated overhead of an updated value: its entry in the transaction and its undo record."""
+BLOCK_PATCH_BYTES: Final = 32
+"""The same in a block: its slot and id in the transaction, and its slot and old value in the undo record."""
 VALUE_BYTES: Final = 16
 """Estimated size of a column slot, enough for a number, boolean, date or null."""
 

@@ -181,7 +181,7 @@ def test_a_leak_is_named(monkeypatch):
     monkeypatch.setattr("memoradb.storage.index.postings.Postings.is_wasteful", False)
 
     def turn_over(ids):
-        db.execute("MATCH (n:N) DELETE n")
+        db.execute("MATCH (n:N) WHERE n.v > 0 DELETE n")  # an index that is emptied starts afresh
         db.execute(f"{CREATE} (:N {{v: i}})", {"ids": ids})
 
     with memoradb.open(history="1KB") as db:
@@ -218,10 +218,11 @@ def test_an_index_forgets_its_old_entries(kind, is_overwritten, has_files, tmp_p
     index, value, search = INDEXES[kind]
 
     def turn_over(ids):
+        # The first node stays, because an index that is emptied starts afresh.
         if is_overwritten and ids[0]:
-            db.execute(f"MATCH (n:N) WITH n, n.i + {LIVE} AS i SET n.i = i, n.v = {value}")
+            db.execute(f"MATCH (n:N) WHERE n.i > 0 WITH n, n.i + {LIVE} AS i SET n.i = i, n.v = {value}")
         else:
-            db.execute("MATCH (n:N) DELETE n")
+            db.execute("MATCH (n:N) WHERE n.i > 0 DELETE n")
             db.execute(f"{CREATE} (:N {{i: i, v: {value}}})", {"ids": ids})
         db.execute(f"MATCH (n:N) WHERE {search} RETURN n.i LIMIT 1")
 

@@ -10,6 +10,7 @@ Start with ``index``, the protocol that every index implements, and ``range_inde
 - ``slot_rows`` finds the rows of elements in full-text and vector indexes.
 - ``condition`` defines the predicates that they evaluate, and ``interval`` the one for scans in order.
 - ``upkeep`` maintains indexes while a changeset is applied; ``reclaiming`` lets them free dead entries later.
+- ``entries`` are the batches that it removes and adds, and ``effects`` tells them before the changeset is applied.
 - ``populating`` wraps an index during an online build; ``declared`` represents definitions that hold no data.
 
 Full-text and vector indexes are in ``storage.text`` and ``storage.vector``.

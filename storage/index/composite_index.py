@@ -22,11 +22,12 @@ from memoradb.core.pieces import checked
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import bitmap_of, contained
+from ..graph.bitmaps import below, bitmap_of, contained
 from ..merge_policy import VALUES
 from ..view import IndexDefinition
 from .composite_run import CompositeRun, run_of_rows
 from .condition import Condition, Keys
+from .entries import Entries
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN
 from .interval import EVERYTHING, Cut, Interval
 from .ordered import SLOT_BYTES, OrderedIndex
@@ -123,6 +124,23 @@ class CompositeIndex(OrderedIndex):
         if new is not None and new[0] is not None:
             self._insert(slot, new)
 
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        self.removals.note_all(self.note_changes(old, new, position), position)
+        old = old.with_values(keys=1)
+        self._elements -= len(old)
+        if not self._elements:  # the new entries can then form a run
+            self._run = None
+            self._use(Postings(_order_keys))
+        elif len(old):
+            leaving = bitmap_of(old.slots)
+            if self._entries.held:
+                rows = zip(*(column.values() for column in old.values), strict=True)
+                self._entries.remove_all(rows if all(map(is_own_key, old.values)) else map(key_of, rows), leaving)
+            if self._run is not None:
+                self._run.gone.update(below(leaving, self._run.top))
+        if len(new):
+            self.add(new.slots, new.values, position)
+
     def _remove(self, slot: int, key: Key) -> None:
         self._elements -= 1
         self._entries.remove(key, slot)
@@ -148,7 +166,8 @@ class CompositeIndex(OrderedIndex):
             with reclaiming.lock:
                 # An element that the writer has changed meanwhile has a tombstone, whichever values were read.
                 changed = old.gone - gone
-                if bitmap_of(slots) <= (changed if new is None else changed | bitmap_of(new.slots)):
+                is_complete = bitmap_of(slots) <= (changed if new is None else changed | bitmap_of(new.slots))
+                if is_complete and self._run is old:
                     if new is not None:
                         new.gone = changed
                     self._run = new

@@ -11,7 +11,9 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..disk.section import Section
+from ..graph.bitmaps import bitmap_of
 from ..view import ONLINE, IndexDefinition, IndexState
+from .entries import Entries
 from .reclaiming import Reclaiming
 from .segments import Segments
 
@@ -53,6 +55,8 @@ class Declared:
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None: ...
 
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None: ...
+
     def contents(self) -> dict[Any, Any]:
         return {}
 
@@ -63,7 +67,7 @@ class Declared:
 
         return violations(store, self.definition)
 
-    def prepare(self, changeset: Changeset | None) -> None:
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
         """Do nothing."""
 
     def prune(self, oldest: int | None) -> None: ...
@@ -89,3 +93,6 @@ class Postponed(Declared):
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         self.segments.changed.add(slot)
+
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        self.segments.changed.update(bitmap_of(old.slots), bitmap_of(new.slots))

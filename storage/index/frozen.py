@@ -324,7 +324,7 @@ class Frozen(Struct, frozen=True):
         return VALUES.is_wasteful(max(0, sum(map(len, self.runs)) - len(self.gone)), len(self.gone))
 
     def with_run(self, run: Run) -> Frozen | None:
-        """Return a copy with a run of higher slots merged in, or None if its string dictionary differs."""
+        """Return a copy with a run of other slots merged in, or None if its string dictionary differs."""
         runs = list(self.runs)
         if isinstance(run, StringRun) and any(
             isinstance(r, StringRun) and r.dictionary is not run.dictionary for r in runs

@@ -1,8 +1,8 @@
 """The protocol that every index implements.
 
-The writer calls ``add`` for a batch of new elements and ``replace`` for an element whose values changed. A lookup
-returns candidates for a log position, which may include newer entries. Entries removed by later commits are kept until
-``prune`` reports that no snapshot can see them.
+The writer calls ``add`` for a batch of new elements and ``replace_all`` for a batch of changed or deleted ones, and
+``replace`` for a single one. A lookup returns candidates for a log position, which may include newer entries. Entries
+removed by later commits are kept until ``prune`` reports that no snapshot can see them.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import IndexDefinition, IndexState
+from .entries import Entries
 from .reclaiming import Reclaiming
 
 if TYPE_CHECKING:
@@ -51,8 +52,11 @@ class Index(Protocol):
         """Finish any deferred loading or building. Must be called before the indexed data changes."""
         ...
 
-    def prepare(self, changeset: Changeset | None) -> None:
-        """Work ahead on what this thread will commit, before it takes the writer lock. None discards that work."""
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
+        """Work ahead on what this thread will commit, before it takes the writer lock. None discards that work.
+
+        ``added`` foretells the new entries of ``replace_all`` to an index of texts. It may turn out to be wrong.
+        """
         ...
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
@@ -61,6 +65,10 @@ class Index(Protocol):
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         """Update one element's entry. ``old`` or ``new`` is None if the element was or is not indexed."""
+        ...
+
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        """Remove the ``old`` entries, and add the ``new`` ones. Each entry has a value for some key."""
         ...
 
     def contents(self) -> dict[Any, Any]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, pairwise
+from itertools import chain, pairwise, repeat
 from typing import Any
 
 import numpy as np
@@ -23,10 +23,11 @@ from memoradb.core.footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
 from memoradb.core.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import contained
+from ..graph.bitmaps import bitmap_of, contained
 from ..merge_policy import ENTRIES
 from ..view import IndexDefinition
 from .condition import Condition, InBox, Near
+from .entries import Entries
 from .rebuilt import RebuiltIndex
 from .segments import Arrays, Segment, Source
 
@@ -131,6 +132,17 @@ class PointIndex(RebuiltIndex):
         if new is not None and isinstance(new[0], Point):
             self._fresh[slot] = new[0]
             self._pack_if_due()
+
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        self.note_changes(old, new, position)
+        are_points = map(isinstance, old.values[0].values(), repeat(Point))
+        leaving = bitmap_of(old.slots.compress(np.fromiter(are_points, np.bool_, len(old))))
+        self.removals.note_all(leaving, position)
+        fresh = BitMap(filter(self._fresh.__contains__, leaving)) if self._fresh else BitMap()
+        self._stale |= leaving - fresh
+        for slot in fresh:
+            del self._fresh[slot]
+        self.add(new.slots, new.values, position)
 
     def _pack_if_due(self) -> None:
         if len(self._fresh) > max(FRESH_POINTS_MIN, self._packed // 8):

@@ -33,6 +33,7 @@ from ..changeset import Changeset
 from ..disk.section import Section
 from ..graph.bitmaps import bitmap_of
 from ..view import ONLINE, Element, IndexDefinition, IndexState
+from .entries import Entries
 from .index import Index
 from .rebuilt import RebuiltIndex
 from .reclaiming import Reclaiming
@@ -75,6 +76,14 @@ class _Replaced(NamedTuple):
     position: int
 
 
+class _ReplacedAll(NamedTuple):
+    """The arguments of ``Index.replace_all``."""
+
+    old: Entries
+    new: Entries
+    position: int
+
+
 def _joined(columns: list[Column]) -> Column:
     whole = concat(columns)
     return whole if isinstance(whole, VectorColumn) else lift(whole.values())
@@ -103,7 +112,7 @@ class PopulatingIndex:
         self.done = 0
         self.failure = ""
         """The error that ended the build."""
-        self._waiting: deque[_Added | _Replaced] = deque()
+        self._waiting: deque[_Added | _Replaced | _ReplacedAll] = deque()
         self.backlog = 0
         """The number of queued element changes."""
 
@@ -156,7 +165,18 @@ class PopulatingIndex:
             self._waiting.append(_Replaced(slot, old, new, position))
             self.backlog += 1
 
-    def prepare(self, changeset: Changeset | None) -> None:
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        """Queue the removals and then the insertions, in steps that the builder applies without a long pause."""
+        if self.failure:
+            return
+        nothing = old.slice(0, 0)
+        for start in range(0, len(old), ROWS):
+            self._waiting.append(_ReplacedAll(old.slice(start, start + ROWS), nothing, position))
+        for start in range(0, len(new), ROWS):
+            self._waiting.append(_ReplacedAll(nothing, new.slice(start, start + ROWS), position))
+        self.backlog += len(old) + len(new)
+
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
         """Do nothing: no work can be done ahead of a commit."""
 
     def prune(self, oldest: int | None) -> None:
@@ -251,6 +271,9 @@ class PopulatingIndex:
             if isinstance(change, _Added):
                 self.target.add(np.array(change.slots, np.int64), list(map(_joined, change.values)), change.position)
                 self.backlog -= len(change.slots)
+            elif isinstance(change, _ReplacedAll):
+                self.target.replace_all(*change)
+                self.backlog -= len(change.old) + len(change.new)
             else:
                 self.target.replace(*change)
                 self.backlog -= 1

@@ -12,9 +12,9 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Callable, Iterator, Sequence
-from itertools import compress
+from itertools import repeat
 from operator import attrgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from msgspec import Struct
@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import NUMBER_BYTES
 from memoradb.core.pieces import checked
@@ -30,8 +31,10 @@ from memoradb.core.temporal_columns import KINDS
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of
+from ..properties.blocks import BLOCK_ROWS_MIN
 from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
+from .entries import Entries
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, StringRun, run_of
 from .interval import Interval, earliest
 from .ordered import SLOT_BYTES, OrderedIndex
@@ -46,14 +49,14 @@ GROUP_ROWS_MIN = 64
 GONE_MIN = 1_024
 """Tombstones from which a commit compacts the runs. Fewer slow no read down, and are left to ``reclaim``."""
 
+RESORTED_PART = 32
+"""A change of more than one in this many entries compacts the runs, which costs less than a dictionary of them."""
+
 _UNIQUE_KINDS = frozenset((int, str, *KINDS))
 """Types that have no special cases such as NaN or 1 = 1.0."""
 
 _OWN_KEYS = frozenset((int, str))
 """Types of values that are their own equivalence keys."""
-
-Row: TypeAlias = Sequence[Value] | None
-"""An element's values in key order, or None if it is not indexed."""
 
 
 class _Removal(Struct, frozen=True, gc=False):
@@ -65,11 +68,28 @@ class _Removal(Struct, frozen=True, gc=False):
     slot: int
 
 
+class _RemovedBlock:
+    """Many entries that were removed at a log position. The undo log counts their memory."""
+
+    def __init__(self, definition: IndexDefinition, position: int, entries: Entries, slots: BitMap) -> None:
+        self._definition = definition
+        self._entries = entries
+        self.position = position
+        self.slots = slots
+
+    @cached_property
+    def index(self) -> RangeIndex:
+        """An index of the entries. Most commits have no older reader, and never need it."""
+        index = RangeIndex(self._definition)
+        index.add(self._entries.slots, self._entries.values, 0)
+        return index
+
+
 class RangeIndex(OrderedIndex):
     """A range index on one label and one key. Supports one writer and concurrent readers.
 
     Null is not indexed. NaN is, for scans in order, but no seek or range finds it. ``removals`` lists the existing
-    elements that entered the index, and ``_removed`` the entries that left it.
+    elements that entered the index, and ``_removed`` and ``_removed_blocks`` the entries that left it.
     """
 
     def __init__(self, definition: IndexDefinition) -> None:
@@ -77,6 +97,7 @@ class RangeIndex(OrderedIndex):
         self._frozen = Frozen()
         self._entries = Postings(order_key)
         self._removed: list[_Removal] = []
+        self._removed_blocks: list[_RemovedBlock] = []
         self._members = BitMap()
 
     def __len__(self) -> int:
@@ -139,7 +160,10 @@ class RangeIndex(OrderedIndex):
         return True
 
     def add_run(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
-        if len(slots) < FROZEN_ROWS_MIN or int(slots.min()) < self._frozen.top:
+        if len(slots) < FROZEN_ROWS_MIN:
+            return None
+        # Tombstones apply to all runs, so one for an earlier entry would hide the new one.
+        if int(slots.min()) < self._frozen.top and self._frozen.gone.intersect(bitmap_of(slots)):
             return None
         run = run_of(slots, values[0])
         if run is None or (frozen := self._frozen.with_run(run)) is None:
@@ -203,36 +227,31 @@ class RangeIndex(OrderedIndex):
         if new is not None:
             self.add_one(slot, new[0])
 
-    def replace_all(self, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
-        """Apply (slot, old, new) updates in bulk, grouped by value. Each slot may appear only once."""
-        before = [None if old is None else old[0] for _, old, _ in changes]
-        self.remove_all([change[0] for change in changes], before, position)
-        coming: dict[Any, tuple[Value, list[int]]] = {}
-        for slot, old, new in changes:
-            if old is None or old[0] is None:
-                self.removals.note(slot, position)
-            value = None if new is None else new[0]
-            if value is not None:
-                coming.setdefault(equivalence_key(value), (value, []))[1].append(slot)
-        for value, slots in coming.values():
-            self._insert_all(value, sorted(slots))
-
-    def remove_all(self, slots: list[int], values: Sequence[Value], position: int) -> None:
-        """Remove the distinct ``slots``, which have ``values``."""
-        self.removals.last_change = position
-        self.segments.changed.update(slots)
-        keys: Sequence[Any] = values
-        if not _OWN_KEYS.issuperset(map(type, values)):
-            indexed = [value is not None for value in values]
-            slots, values = list(compress(slots, indexed)), list(compress(values, indexed))
-            keys = list(map(equivalence_key, values))
-        # A comprehension, because one call over all removals would hold the GIL throughout.
-        self._removed += [_Removal(position, k, v, slot) for k, v, slot in zip(keys, values, slots, strict=True)]
-        leaving = BitMap(slots)
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        changed = self.note_changes(old, new, position)
+        leaving = bitmap_of(old.slots)
+        self.removals.note_all(changed - leaving, position)
+        self._keep_removed(old, leaving, position)
         self._members -= leaving
-        self._entries.remove_all(keys, leaving)
-        self._frozen.gone.update(below(leaving, self._frozen.top))
-        self._settle_runs()
+        if not self._members:
+            self._frozen = Frozen()
+            self._entries = Postings(order_key)
+        elif leaving:
+            if self._entries.held:
+                self._entries.remove_all(_keys(old.values[0].values()), leaving)
+            self._frozen.gone.update(below(leaving, self._frozen.top))
+            self._settle_runs()
+        if len(new) >= FROZEN_ROWS_MIN and len(new) * RESORTED_PART > len(self._members):
+            self._frozen = self._frozen.settled()  # a slot can join a new run only once it has no tombstone
+        if len(new):
+            self.add(new.slots, new.values, position)
+
+    def _keep_removed(self, old: Entries, slots: BitMap, position: int) -> None:
+        if len(old) >= BLOCK_ROWS_MIN:
+            self._removed_blocks.append(_RemovedBlock(self.definition, position, old, slots))
+            return
+        values = old.values[0].values()
+        self._removed += map(_Removal, repeat(position), _keys(values), values, old.slots.tolist())
 
     def _settle_runs(self) -> None:
         """Compact the runs if they have too many tombstones."""
@@ -252,6 +271,8 @@ class RangeIndex(OrderedIndex):
         self.removals.prune(oldest)
         if self._removed:
             self._removed = [] if oldest is None else self._removed_since(oldest)
+        if self._removed_blocks:
+            self._removed_blocks = [] if oldest is None else self._blocks_since(oldest)
         if self._entries.is_wasteful:
             self._entries = self._entries.compacted()
 
@@ -286,9 +307,14 @@ class RangeIndex(OrderedIndex):
         removed = self._removed
         return removed[bisect.bisect_right(removed, position, key=attrgetter("position")) :]
 
+    def _blocks_since(self, position: int) -> list[_RemovedBlock]:
+        blocks = self._removed_blocks
+        return blocks[bisect.bisect_right(blocks, position, key=attrgetter("position")) :]
+
     def changed_since(self, position: int) -> BitMap:
         """Return the elements whose entry changed after ``position``, other than by their creation."""
-        return BitMap([removal.slot for removal in self._removed_since(position)] + self.removals.since(position))
+        single = BitMap([removal.slot for removal in self._removed_since(position)] + self.removals.since(position))
+        return BitMap.union(single, *(block.slots for block in self._blocks_since(position)))
 
     def contents(self) -> dict[Any, Any]:
         self.settle()
@@ -336,8 +362,10 @@ class RangeIndex(OrderedIndex):
         found = [] if held is None else [held] if isinstance(held, int) else listed(held)
         if self._frozen.runs and (frozen := self._frozen.find(value)):
             found = sorted({*found, *frozen}) if found else frozen
-        if self._removed and self.last_change > position:
+        if self.removals.last_change > position:
             gone = [r.slot for r in self._removed_since(position) if r.key == key]
+            for block in self._blocks_since(position):
+                gone += block.index.seek(value, position)
             if gone:
                 return sorted({*found, *gone})
         return found
@@ -359,7 +387,7 @@ class RangeIndex(OrderedIndex):
             else:
                 places, slots = in_runs, of_runs
         # Check this last: the writer records a removal before making it, so none can be missed.
-        if self.last_change > position and self._removed:
+        if self.last_change > position and (self._removed or self._removed_blocks):
             return self._seek_each(values, position)
         return places, slots
 
@@ -408,6 +436,7 @@ class RangeIndex(OrderedIndex):
         if self.last_change > position:  # read last: the writer records a removal before making it
             removed = [r.slot for r in self._removed_since(position) if interval.holds((r.value,))]
             parts.append(np.array(removed, np.int64))
+            parts += (block.index._within(interval, position, test) for block in self._blocks_since(position))
         return distinct(parts[0] if len(parts) == 1 else np.concatenate(parts))
 
     def holders(self, values: Sequence[Value]) -> BitMap:
@@ -429,6 +458,10 @@ class RangeIndex(OrderedIndex):
         frozen = self._frozen
         in_runs = [run.value_after(interval, descending, count, frozen.gone) for run in frozen.runs]
         return earliest([self._entries.value_after(interval, descending, count), *in_runs], descending)
+
+
+def _keys(values: list[Value]) -> list[Any]:
+    return values if _OWN_KEYS.issuperset(map(type, values)) else list(map(equivalence_key, values))
 
 
 def _grouped(slots: IntArray, column: Column) -> Iterator[tuple[Value, list[int]]] | None:

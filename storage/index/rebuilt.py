@@ -7,6 +7,8 @@ from itertools import takewhile
 from operator import call
 from typing import TYPE_CHECKING, Any
 
+from pyroaring import BitMap
+
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.locks import SectionLock
@@ -15,9 +17,11 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.derived import verified
 from ..disk.section import Section
+from ..graph.bitmaps import bitmap_of
 from ..merge_policy import ENTRIES
 from ..view import ONLINE, IndexDefinition, IndexState
 from .condition import Condition
+from .entries import Entries
 from .reclaiming import Reclaiming
 from .removals import Removals
 from .segments import SEGMENT_ROWS_MIN, Arrays, Segment, Segments, Source
@@ -77,7 +81,7 @@ class RebuiltIndex:
     @property
     def memory_bytes(self) -> int:
         """Estimated bytes used by the removed entries. Subclasses add their own structures."""
-        return REMOVAL_BYTES * len(self.removals)
+        return REMOVAL_BYTES * len(self.removals) + self.removals.batch_bytes
 
     @property
     def unsaved_bytes(self) -> int:
@@ -110,6 +114,17 @@ class RebuiltIndex:
         """Update one element's entry, after ``note_change``."""
         raise NotImplementedError
 
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        """Remove and add batches of entries, after ``note_changes``."""
+        raise NotImplementedError
+
+    def note_changes(self, old: Entries, new: Entries, position: int) -> BitMap:
+        """Run ``note_change`` for two batches, and return their slots."""
+        changed = bitmap_of(old.slots) | bitmap_of(new.slots)
+        self.removals.last_change = position
+        self.segments.changed.update(changed)
+        return changed
+
     def note_change(self, slot: int, position: int) -> None:
         """Record that the entry of an existing element changes. Call this before changing it."""
         self.removals.last_change = position
@@ -134,7 +149,7 @@ class RebuiltIndex:
         """Return the entries in a canonical form that is independent of update history."""
         raise NotImplementedError
 
-    def prepare(self, changeset: Changeset | None) -> None:
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
         """Do nothing: no work can be done ahead of a commit."""
 
     def prune(self, oldest: int | None) -> None:

@@ -50,6 +50,13 @@ class SlotRows:
         """Leave a slot without a row."""
         self._after[self._place(slot)] = 0
 
+    def remove_all(self, slots: IntArray) -> IntArray:
+        """Leave distinct slots without a row, and return the rows that they had."""
+        rows = self.take(slots)
+        held = slots.compress(rows >= 0)
+        self.put(held, np.full(len(held), -1))
+        return rows.compress(rows >= 0)
+
     def _place(self, slot: int) -> int:
         page, offset = divmod(slot, 1 << PAGE_BITS)
         return self._starts.item(page) + offset if page < len(self._starts) else 0

@@ -7,7 +7,8 @@ trigrams that start with it. The bulk is in segments (``trigrams``), and later s
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import threading
+from collections.abc import Collection, Iterator, Sequence
 from itertools import compress
 from typing import Any, Final
 
@@ -21,9 +22,11 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.footprint import array_bytes, bitmap_bytes
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import bitmap_of
+from ..changeset import Changeset
+from ..graph.bitmaps import bitmap_of, contained
 from ..view import IndexDefinition
 from .condition import Condition, TextMatch
+from .entries import Entries
 from .rebuilt import RebuiltIndex
 from .reclaiming import Reclaiming
 from .segments import Arrays, Segment, Source
@@ -34,6 +37,9 @@ POSTING_BYTES: Final = 150
 
 SEGMENT_LETTERS_MIN: Final = 1 << 15
 """Characters from which even a few strings get a segment. They take as long to index as ``SEGMENT_ROWS_MIN`` names."""
+
+GRAMS_PER_STRING: Final = 8
+"""Posting lists that a removal can visit in the time that it takes to find the trigrams of a short string."""
 
 
 class _Lists(Struct):
@@ -48,6 +54,36 @@ class _Lists(Struct):
     """Size of the segments that have no file, and of the slots in ``recent``, at two bytes each."""
 
 
+class _Batch(Struct, frozen=True):
+    """The posting lists of some elements, of which the ``members`` have a string."""
+
+    slots: IntArray
+    strings: list[Value]
+    members: BitMap
+    lists: dict[int, BitMap]
+
+    @staticmethod
+    def of(slots: IntArray, strings: list[Value]) -> _Batch:
+        """Analyse the values of ``slots``."""
+        batch = _Batch(slots, strings, BitMap(), {})
+        for segment in segments_of(slots, [strings]):
+            arrays = dict(segment.section.arrays)
+            batch.members.update(bitmap_of(arrays["slots"]))
+            for gram, holders in posting_lists(arrays):
+                found = batch.lists.get(gram)
+                if found is None:
+                    batch.lists[gram] = bitmap_of(holders)
+                else:
+                    found |= bitmap_of(holders)
+        return batch
+
+
+class _Prepared(threading.local):
+    """What a thread has analysed for the changeset that it is committing."""
+
+    batch: _Batch | None = None
+
+
 class TextIndex(RebuiltIndex):
     """A trigram index on one label and one key.
 
@@ -58,6 +94,7 @@ class TextIndex(RebuiltIndex):
         super().__init__(definition)
         self._lists = _Lists()
         self._all = BitMap()
+        self._prepared = _Prepared()
 
     def __len__(self) -> int:
         self.settle()
@@ -75,18 +112,50 @@ class TextIndex(RebuiltIndex):
 
     # --- changes
 
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
+        """Make the posting lists of the strings that this thread's update will add, while it blocks no writer."""
+        self._prepared.batch = None if added is None else _Batch.of(added.slots, added.values[0].values())
+
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
+        strings = values[0].values()
+        batch = self._prepared.batch
+        if batch is None or not np.array_equal(batch.slots, slots) or batch.strings != strings:
+            batch = _Batch.of(slots, strings)
         lists = self._lists
-        for segment in segments_of(slots, [values[0].values()]):
-            arrays = dict(segment.section.arrays)
-            self._all |= bitmap_of(arrays["slots"])
-            lists.bytes += 2 * len(arrays["rows"])
-            for gram, holders in posting_lists(arrays):
-                found = lists.recent.get(gram)
-                if found is None:
-                    lists.recent[gram] = bitmap_of(holders)
-                else:
-                    found |= bitmap_of(holders)
+        self._all |= batch.members
+        for gram, holders in batch.lists.items():
+            lists.bytes += 2 * len(holders)
+            found = lists.recent.get(gram)
+            if found is None:
+                lists.recent[gram] = holders.copy()
+            else:
+                found |= holders
+
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        changed = self.note_changes(old, new, position)
+        lists = self._lists
+        leaving = bitmap_of(old.slots) & self._all
+        self.removals.note_all(leaving, position)
+        if unstored := leaving - lists.stored:
+            for gram in self._recent_grams(old.where(contained(old.slots, unstored))):
+                found = lists.recent[gram]
+                lists.bytes -= 2 * found.intersection_cardinality(unstored)
+                found -= unstored
+                if not found:
+                    del lists.recent[gram]
+        lists.stored -= changed  # a segment also has members without a string
+        self._all -= leaving
+        self.add(new.slots, new.values, position)
+
+    def _recent_grams(self, entries: Entries) -> Collection[int]:
+        """Return a superset of the trigrams of some entries that are in no segment."""
+        recent = self._lists.recent
+        if len(entries) * GRAMS_PER_STRING > len(recent):
+            return list(recent)
+        grams: set[int] = set()
+        for segment in segments_of(entries.slots, [entries.values[0].values()]):
+            grams.update(segment.section.arrays["grams"].tolist())
+        return grams
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         self.note_change(slot, position)

@@ -1,26 +1,29 @@
 """Index maintenance while a changeset is applied.
 
-The writer calls these functions between its own steps. Each visits only the indexes that the change can affect.
+The writer calls these functions between its own steps. Each visits only the indexes that the change can affect. An
+index is updated once for all properties and labels of a changeset: by a batch, unless only a few elements change.
 """
 
 from __future__ import annotations
 
 import operator
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
+from msgspec import Struct
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, packed_values
-from memoradb.core.packed_vectors import Packed
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
-from ..graph.bitmaps import contained
-from ..view import ONLINE, Element, IndexDefinition, IndexKind
+from ..properties.blocks import BLOCK_ROWS_MIN
+from ..properties.undo import block_bytes
+from ..view import Element, IndexDefinition, IndexKind
+from .effects import Effect, State, coverage, joined_ids, latest_values, updated_ids
+from .entries import Entries, without_unchanged
 from .index import Index
 from .populating import PopulatingIndex
 from .range_index import RangeIndex
@@ -31,11 +34,19 @@ if TYPE_CHECKING:
 TOGETHER_MIN: Final = 16
 """Minimum number of elements for which values are read and updated in bulk."""
 
-_NEWEST: Final = 1 << 62
-"""A position beyond every commit, used to read a column's latest values."""
+_ANALYSING: Final = (IndexKind.FULLTEXT, IndexKind.TEXT)
+"""The kinds of index that work ahead on the entries that a large update will add."""
 
 Row = list[Value] | None
-"""An element's indexed values in key order, or None if it is not indexed. A vector index may get ``Packed``."""
+"""An element's indexed values in key order, or None if it is not indexed."""
+
+
+class Update(Struct, frozen=True, gc=False):
+    """Elements whose entries in an index may change, and those entries before the change."""
+
+    index: Index
+    slots: IntArray
+    old: Entries | list[Row]
 
 
 def declare(
@@ -96,18 +107,97 @@ def created(
         index.add(np.arange(start, start + count), columns, position)
 
 
-def concerned(store: GraphStore, element: Element, *, key: str | None = None, label: str | None = None) -> list[Index]:
-    """Return the indexes on this kind of element, optionally only those that cover ``key`` or ``label``."""
+def concerned(store: GraphStore, element: Element) -> list[Index]:
+    """Return the indexes that have entries for this kind of element."""
     if not store.indexes:
         return []
-    return [
-        index
-        for index in store.indexes.values()
-        if (definition := index.definition).element is element
-        and (key is None or key in definition.keys)
-        and (label is None or label in definition.labels)
-        and definition.keys
-    ]
+    return [index for index in store.indexes.values() if index.definition.element is element and index.definition.keys]
+
+
+def prepare(store: GraphStore, indexes: Iterable[Index], changeset: Changeset) -> None:
+    """Let indexes work ahead on a changeset, before the writer lock is taken."""
+    for index in indexes:
+        is_analysing = index.definition.kind in _ANALYSING
+        index.prepare(changeset, _forecast(store, changeset, index.definition) if is_analysing else None)
+
+
+def _forecast(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> Entries | None:
+    """Return the batch that ``finish`` will add unless another commit interferes, or None if there is no batch."""
+    parts = updated_ids(changeset, definition)
+    if sum(map(len, parts)) < TOGETHER_MIN or len(ids := joined_ids(parts)) < TOGETHER_MIN:
+        return None
+    effect = Effect(store, changeset, definition, ids)
+    # New elements get the next slots in the order of their ids, and only the order matters here.
+    slots = np.where(effect.slots >= 0, effect.slots, store.table(definition.element).count + np.arange(len(ids)))
+    order = slots.argsort(kind="stable")
+
+    def entries(state: State) -> Entries:
+        return Entries(slots, state.columns).take(order.compress(state.covered.take(order))).with_values()
+
+    return without_unchanged(entries(effect.before()), entries(effect.after()))[1]
+
+
+def begin_updates(store: GraphStore, changeset: Changeset) -> list[Update]:
+    """Read the entries that the properties and labels of a changeset may change. Call ``finish`` after those."""
+    updates: list[Update] = []
+    for index in store.indexes.values():
+        definition = index.definition
+        if definition.keys and (parts := updated_ids(changeset, definition)):
+            slots = store.table(definition.element).slots_of(parts[0] if len(parts) == 1 else np.concatenate(parts))
+            updates.append(begin(store, index, slots if len(slots) == 1 else distinct(slots)))
+    return updates
+
+
+def begin(store: GraphStore, index: Index, slots: IntArray) -> Update:
+    """Read the entries of distinct, ascending slots before their elements change."""
+    definition = index.definition
+    # Only a batch leaves vectors packed.
+    if len(slots) >= TOGETHER_MIN or definition.kind is IndexKind.VECTOR:
+        return Update(index, slots, _entries_of(store, definition, slots))
+    return Update(index, slots, [row_of(store, definition, slot) for slot in slots.tolist()])
+
+
+def finish(store: GraphStore, update: Update, position: int) -> None:
+    """Update an index after its elements have changed."""
+    index = update.index
+    if isinstance(update.old, Entries):
+        new = _entries_of(store, index.definition, update.slots)
+        _replace_all(store, index, *without_unchanged(update.old, new), position)
+        return
+    for slot, old in zip(update.slots.tolist(), update.old, strict=True):
+        row = row_of(store, index.definition, slot)
+        if _differ(old, row):
+            index.replace(slot, old, row, position)
+
+
+def left(store: GraphStore, element: Element, slots: IntArray, position: int) -> None:
+    """Remove elements from all indexes. Call this before deleting them from the store."""
+    indexes = concerned(store, element)
+    if len(slots) >= TOGETHER_MIN and indexes:
+        slots = distinct(slots)
+        for index in indexes:
+            old = _entries_of(store, index.definition, slots)
+            _replace_all(store, index, old, old.slice(0, 0), position)
+        return
+    for index in indexes:
+        for slot in slots.tolist():
+            if (row := row_of(store, index.definition, slot)) is not None:
+                index.replace(slot, row, None, position)
+
+
+def _replace_all(store: GraphStore, index: Index, old: Entries, new: Entries, position: int) -> None:
+    if isinstance(index, RangeIndex) and len(old) >= BLOCK_ROWS_MIN:
+        # It keeps the block for older readers, and the first of them sorts a copy.
+        store.undo.note_index_entries(2 * block_bytes(old.values[0]), position)
+    if len(old) or len(new):
+        index.replace_all(old, new, position)
+
+
+def _entries_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> Entries:
+    """Return the current entries of those elements that an index has."""
+    covered = slots.compress(coverage(store, definition, slots))
+    values = [latest_values(store, definition.element, key, covered) for key in definition.keys]
+    return Entries(covered, values).with_values()
 
 
 def row_of(store: GraphStore, definition: IndexDefinition, slot: int) -> Row:
@@ -124,97 +214,10 @@ def row_of(store: GraphStore, definition: IndexDefinition, slot: int) -> Row:
     return None if all(v is None for v in found) else found
 
 
-def rows_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> list[Row]:
-    """Return each element's current values for an index, with None for those it does not cover."""
-    if len(slots) < TOGETHER_MIN:
-        return [row_of(store, definition, slot) for slot in slots.tolist()]
-    covered = _coverage(store, definition, slots)
-    columns, null = store.columns[definition.element], [None] * len(slots)
-    read = packed_values if definition.kind is IndexKind.VECTOR else operator.methodcaller("values")
-    held = [read(columns[k].gather(slots, _NEWEST)) if k in columns else null for k in definition.keys]
-    rows = zip(covered.tolist(), map(list, zip(*held, strict=True)), strict=True)
-    return [row if there and row.count(None) < len(row) else None for there, row in rows]
-
-
-def _coverage(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> BoolArray:
-    """Return which elements are live and have one of the index's labels or types."""
-    covered = np.zeros(len(slots), np.bool_)
-    if definition.element is Element.NODE:
-        for label in definition.labels:
-            if label in store.labels:
-                covered |= contained(slots, store.labels[label])
-    else:
-        codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
-        covered = is_in(store.relationships.type_code.take(slots), codes)
-        covered &= ~contained(slots, store.relationships.dead)
-    return covered
-
-
-def changing(store: GraphStore, element: Element, key: str, slots: IntArray, values: Column) -> IntArray:
-    """Return the positions at which ``values`` may differ from the stored ones. Upserts often rewrite their key."""
-    column = store.columns[element].get(key)
-    differs = np.ones(len(slots), np.bool_)
-    if column is not None and not isinstance(values, VectorColumn) and len(known := np.flatnonzero(slots >= 0)):
-        old, new = packed_values(column.gather(slots.take(known), _NEWEST)), values.take(known).values()
-        if {*map(type, old), *map(type, new)} <= {int, str, type(None)}:
-            differs[known] = list(map(operator.ne, old, new))
-    return np.flatnonzero(differs)
-
-
-def replaced(
-    store: GraphStore, indexes: Sequence[Index], slots: IntArray, before: Sequence[Sequence[Row]], position: int
-) -> None:
-    """Update ``indexes`` for changed elements; ``before`` holds their previous values for each index."""
-    for index, held in zip(indexes, before, strict=True):
-        definition = index.definition
-        takes_vectors = definition.kind is IndexKind.VECTOR and index.state is ONLINE
-        if takes_vectors and all(row is None or row[0] is None for row in held):
-            # First vectors, as from an embedder, are added together and stay packed.
-            column = store.columns[definition.element].get(definition.keys[0])
-            if column is not None and len(mine := slots.compress(_coverage(store, definition, slots))):
-                index.add(mine, [column.gather(mine, _NEWEST)], position)
-            continue
-        rows = zip(slots.tolist(), held, rows_of(store, index.definition, slots), strict=True)
-        _replace(index, [change for change in rows if _differ(change[1], change[2])], position)
-
-
-def _replace(index: Index, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
-    """Apply (slot, old, new) updates to an index. Each slot may appear only once."""
-    if isinstance(index, RangeIndex) and len(changes) >= TOGETHER_MIN:
-        index.replace_all(changes, position)
-        return
-    for slot, old, new in changes:
-        index.replace(slot, old, new, position)
-
-
-def left(store: GraphStore, element: Element, slots: IntArray, position: int) -> None:
-    """Remove elements from all indexes. Call this before deleting them from the store."""
-    for index in concerned(store, element):
-        if isinstance(index, RangeIndex) and len(slots) >= TOGETHER_MIN:
-            mine = slots.compress(_coverage(store, index.definition, slots))
-            column = store.columns[element].get(index.definition.keys[0])
-            if column is not None and len(mine):
-                index.remove_all(mine.tolist(), column.gather(mine, _NEWEST).values(), position)
-            continue
-        mine = covered_of(store, index.definition, slots)
-        rows = zip(mine.tolist(), rows_of(store, index.definition, mine), strict=True)
-        _replace(index, [(slot, old, None) for slot, old in rows if old is not None], position)
-
-
-def covered_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) -> IntArray:
-    """Filter relationship slots by the index's types. Node slots are returned as is and checked later."""
-    if definition.element is Element.NODE:
-        return slots
-    codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
-    return slots.compress(is_in(store.relationships.type_code.take(slots), codes))
-
-
 def _differ(old: Row, new: Row) -> bool:
     """Return whether two rows have different index keys. Python's ``==`` would equate ``True`` and ``1``."""
     if old is None or new is None:
         return old is not new
     if all(map(operator.is_, old, new)):
         return False
-    if type(old[0]) is Packed or type(new[0]) is Packed:
-        return type(old[0]) is not type(new[0]) or old != new
     return list(map(equivalence_key, old)) != list(map(equivalence_key, new))

@@ -18,7 +18,9 @@ from memoradb.core.errors import EntityNotFound
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
+from ..graph.bitmaps import bitmap_of
 from ..view import Counters, Element, IndexDefinition
+from .patches import BlockPatches, Patches, has_any
 
 _NONE: Final = BitMap()
 """The shared initial value of the copy-on-write bitmaps."""
@@ -214,10 +216,10 @@ class Changes:
     def __init__(self, nodes_top: int, relationships_top: int) -> None:
         self.nodes: Chunks[NodeChunk] = Chunks(nodes_top, nodes_top, "node")
         self.relationships: Chunks[RelationshipChunk] = Chunks(relationships_top, relationships_top, "relationship")
-        self.patches: dict[tuple[Element, str], dict[int, Value]] = {}
+        self.patches: dict[tuple[Element, str], Patches] = {}
         """Property updates of existing and new elements: (element kind, key) -> slot -> value or ``Packed``."""
         self._patched: dict[tuple[Element, str], BitMap] = {}
-        """The slots of those ``patches`` for which ``written`` was asked."""
+        """The slots of the small updates in those ``patches`` for which ``written`` was asked."""
         self.labels_added: dict[str, BitMap] = {}
         self.labels_removed: dict[str, BitMap] = {}
         self.dead: dict[Element, BitMap] = {Element.NODE: _NONE, Element.RELATIONSHIP: _NONE}
@@ -236,10 +238,15 @@ class Changes:
 
     def written(self, element: Element, key: str) -> BitMap:
         """Return the slots whose property this transaction may have written, including deleted ones."""
+        written = self.chunks(element).with_key(key)
+        patches = self.patches.get((element, key), ())
+        if isinstance(patches, BlockPatches):
+            written = written | patches.in_blocks
+            patches = patches.recent
         patched = self._patched.get((element, key))
         if patched is None:
-            patched = self._patched[element, key] = BitMap(self.patches.get((element, key), ()))
-        return patched | self.chunks(element).with_key(key)
+            patched = self._patched[element, key] = BitMap(patches)
+        return patched | written
 
     @property
     def dead_nodes(self) -> BitMap:
@@ -273,7 +280,8 @@ class Changes:
 
     def patch(self, element: Element, key: str, slots: Sequence[int], values: Sequence[Value]) -> None:
         """Buffer new values for one property key."""
-        patches = self.patches.setdefault((element, key), {})
+        held = self.patches.setdefault((element, key), {})
+        patches = held if isinstance(held, dict) else held.recent
         if self._journal is not None:
             before = {slot: patches[slot] for slot in slots if slot in patches}
             touched, patched = tuple(slots), self._patched
@@ -291,6 +299,26 @@ class Changes:
             self._patched[element, key].update(slots)
         self._notify((element, key), slots)
 
+    def patch_block(self, element: Element, key: str, slots: IntArray, values: Column) -> None:
+        """Buffer many new values for one property key, without a Python object for each."""
+        subject = (element, key)
+        patches = self.patches.get(subject, {})
+        if isinstance(patches, dict):
+            patches = BlockPatches(patches)
+            self._put(self.patches, subject, patches)
+        take_back_block = patches.add(slots, values)
+        patched = self._patched
+        patched.pop(subject, None)
+        if self._journal is not None:
+
+            def take_back() -> None:
+                take_back_block()
+                patched.pop(subject, None)
+
+            self._journal.append(take_back)
+        if subject in self.watchers:
+            self._notify(subject, bitmap_of(slots))
+
     def initialise(self, element: Element, key: str, slots: IntArray, values: Column) -> bool:
         """Try to store an update of elements of one recent chunk as its column, which is cheaper to commit."""
         chunks: Chunks[Any] = self.chunks(element)
@@ -300,7 +328,7 @@ class Changes:
         chunk = chunks.items[place]
         span = range(chunk.start, chunk.start + chunk.count)
         patches = self.patches.get((element, key))
-        if len(slots) * INITIALISED_PART < len(span) or (patches and not patches.keys().isdisjoint(span)):
+        if len(slots) * INITIALISED_PART < len(span) or (patches and has_any(patches, span)):
             return False
         if len(slots) != len(span) or (len(span) > 1 and (slots != np.arange(span.start, span.stop)).any()):
             positions = np.full(len(span), -1)

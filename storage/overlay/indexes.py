@@ -19,7 +19,7 @@ from pyroaring import BitMap
 from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import ITEMS, checked
 from memoradb.core.values import Value
@@ -27,13 +27,16 @@ from memoradb.core.values import Value
 from ..graph.bitmaps import below, bitmap_of, contained
 from ..index.composite_index import CompositeIndex, with_changes
 from ..index.condition import Condition
+from ..index.entries import Entries
 from ..index.index import Index
 from ..index.interval import Interval, earliest
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
+from ..index.upkeep import TOGETHER_MIN
 from ..store.constraints import not_unique
 from ..store.search_indexes import is_fulltext, is_vector, vector_index
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, VectorHits
+from .patches import patched_slots
 
 if TYPE_CHECKING:
     from ..text.reader import TextReader
@@ -76,16 +79,18 @@ class _Private(Struct):
             rows.update(_rows(*self.added.pop()))
         for slots in np.array_split(slots_of(stale), 1 + len(stale) // ITEMS):
             check_cancelled()
-            current = _rows(*_entries(view, index.definition, slots))
-            changed = [s for s in slots.tolist() if is_fork or s in rows or s in current]
-            updates = [(s, rows.pop(s, None), current.get(s)) for s in changed]
+            covered, columns = _entries(view, index.definition, slots)
+            current = _rows(covered, columns)
+            # A fork also has the entries of the snapshot, and needs no values to remove them.
+            before = {slot: rows.pop(slot, None) for slot in slots.tolist() if is_fork or slot in rows}
             rows.update(current)
-            if isinstance(index, RangeIndex):
-                index.replace_all(updates, 0)
-            else:
-                for slot, old, new in updates:
-                    check_cancelled()
-                    index.replace(slot, old, new, 0)
+            if len(slots) >= TOGETHER_MIN:
+                old = _as_entries(before, len(index.definition.keys))
+                new = Entries(covered, columns).with_values() if len(covered) else old.slice(0, 0)
+                index.replace_all(old if is_fork else old.with_values(), new, 0)
+                continue
+            for slot in sorted(before.keys() | current.keys()):
+                index.replace(slot, before.get(slot), current.get(slot), 0)
         index.prune(None)
         self.count = len(rows)
         self.dirty |= below(stale, view.changes.chunks(index.definition.element).base)
@@ -279,7 +284,7 @@ def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
     changes, element = view.changes, definition.element
     dirty = changes.dead[element]
     for key in definition.keys:
-        dirty = dirty | BitMap(changes.patches.get((element, key), ()))
+        dirty = dirty | patched_slots(changes.patches.get((element, key), {}))
     for label in definition.labels if element is Element.NODE else ():
         for table in (changes.labels_added, changes.labels_removed):
             dirty = dirty | table.get(label, BitMap())
@@ -347,6 +352,11 @@ def _entries(view: OverlayView, definition: IndexDefinition, slots: IntArray) ->
 
 def _rows(slots: IntArray, columns: list[Column]) -> dict[int, tuple[Value, ...]]:
     return dict(zip(slots.tolist(), zip(*(column.values() for column in columns), strict=True), strict=True))
+
+
+def _as_entries(rows: dict[int, tuple[Value, ...] | None], keys: int) -> Entries:
+    columns = [ListColumn([row and row[key] for row in rows.values()]) for key in range(keys)]
+    return Entries(np.fromiter(rows, np.int64, len(rows)), columns)
 
 
 def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:

@@ -36,7 +36,8 @@ from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..graph.bitmaps import bitmap_of
-from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
+from ..memory_limit import BLOCK_PATCH_BYTES, NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
+from ..properties.blocks import BLOCK_ROWS_MIN
 from ..store.constraints import check_view
 from ..view import Direction, Element, IndexDefinition
 from .changes import NodeChunk, RelationshipChunk, Savepoint
@@ -135,17 +136,13 @@ class Overlay(OverlayView):
 
     def set_property(self, element: Element, slots: IntArray, key: str, values: Column) -> None:
         columns = _checked_columns({key: values})
+        values = columns.get(key, values)
         self._check_live(element, slots)
         if self.memory is not None:
-            self.memory.take_elements(len(slots) if columns else 0, PATCH_BYTES, columns)
-        values = columns.get(key, values)
+            each = BLOCK_PATCH_BYTES if _is_block(values) else PATCH_BYTES
+            self.memory.take_elements(len(slots) if columns else 0, each, columns)
         if values.item(0) is None if len(slots) == 1 else values.nulls() is not None:
-            # Removing an absent property does not count.
-            held = dict(zip(slots.tolist(), packed_values(self.property(element, slots, key)), strict=True))
-            counters = self.counters
-            for slot, value in zip(slots.tolist(), packed_values(values), strict=True):
-                counters.properties_set += value is not None or held[slot] is not None
-                held[slot] = value
+            self.counters.properties_set += self._count_with_removals(element, slots, key, values)
         else:
             self.counters.properties_set += len(slots)
         changes, chunks = self.changes, self.changes.chunks(element)
@@ -156,7 +153,24 @@ class Overlay(OverlayView):
                     return
             elif changes.initialise(element, key, slots.compress(new), values.take(np.flatnonzero(new))):
                 slots, values = slots.compress(~new), values.take(np.flatnonzero(~new))
-        changes.patch(element, key, slots.tolist(), packed_values(values))
+        if _is_block(values):
+            changes.patch_block(element, key, slots, values)
+        else:
+            changes.patch(element, key, slots.tolist(), packed_values(values))
+
+    def _count_with_removals(self, element: Element, slots: IntArray, key: str, values: Column) -> int:
+        """Count the properties that an update sets. Removing an absent one does not count."""
+        before = self.property(element, slots, key)
+        if _is_block(values) and len(bitmap_of(slots)) == len(slots):
+            was_null = before.nulls()
+            is_null = values.nulls()
+            return len(slots) - (0 if was_null is None or is_null is None else int((was_null & is_null).sum()))
+        held = dict(zip(slots.tolist(), packed_values(before), strict=True))
+        count = 0
+        for slot, value in zip(slots.tolist(), packed_values(values), strict=True):
+            count += value is not None or held[slot] is not None
+            held[slot] = value
+        return count
 
     def replace_properties(self, element: Element, slot: int, properties: Mapping[str, Value]) -> None:
         one = np.array([slot], np.int64)
@@ -339,6 +353,11 @@ def _checked_bytes(key: str, value: Value) -> int:
     if value.__class__ is not str:
         check_storable(value, key)
     return VALUE_BYTES + value_bytes(value, stored=True)
+
+
+def _is_block(values: Column) -> bool:
+    """Return whether an update is buffered as a block. A vector is large enough to pay for its own object."""
+    return len(values) >= BLOCK_ROWS_MIN and not isinstance(values, VectorColumn)
 
 
 def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:

@@ -14,8 +14,9 @@ from memoradb.core.columns import IntArray, lift, packed, with_packed
 from memoradb.core.values import Value
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
-from ..graph.bitmaps import below, bitmap_of
+from ..graph.bitmaps import below, bitmap_of, contained
 from ..view import Element
+from .patches import patched_slots
 from .write_set import WriteSet
 
 if TYPE_CHECKING:
@@ -31,6 +32,15 @@ def changeset_of(overlay: OverlayView) -> Changeset:
     properties: list[SetProperties] = []
     for (element, key), patches in changes.patches.items():
         dead = changes.dead[element]
+        if not isinstance(patches, dict):
+            block_slots, column = patches.latest()
+            if dead:
+                living = np.flatnonzero(~contained(block_slots, dead))
+                block_slots = block_slots.take(living)
+                column = column.take(living)
+            if len(block_slots):
+                properties.append(SetProperties(element, key, overlay.ids(element, block_slots), packed(column)))
+            continue
         slots = [s for s in patches if s not in dead] if dead else list(patches)
         if slots:
             ids = overlay.ids(element, np.array(slots, np.int64))
@@ -112,7 +122,7 @@ def write_set_of(overlay: OverlayView) -> WriteSet:
     changes = overlay.changes
     changed = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
     for (element, _), patches in changes.patches.items():
-        changed[element] |= BitMap(patches)
+        changed[element] |= patched_slots(patches)
     nodes = changed[Element.NODE] | changes.relabelled
     ends = [part for chunk in changes.relationships.items for part in (chunk.sources, chunk.targets)]
     top, relationships_top = changes.nodes.base, changes.relationships.base

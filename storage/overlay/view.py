@@ -24,7 +24,7 @@ from memoradb.core.columns import (
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.name_sets import NameSets
 from memoradb.core.packed_vectors import unpacked
-from memoradb.core.pieces import checked, paced
+from memoradb.core.pieces import checked
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
@@ -34,7 +34,6 @@ from ..graph.links import link_reader
 from ..graph.neighbour_sets import changed, incident, set_of, set_of_few
 from ..index.condition import Condition
 from ..index.interval import Interval
-from ..properties.overwrites import replaced
 from ..store.names import Names
 from ..store.neighbour_reads import CACHED_DEGREE_MIN
 from ..store.search_indexes import TextSearches, VectorSearches, links
@@ -66,6 +65,7 @@ from .adjacency import OwnAdjacency
 from .changes import Changes, copied
 from .indexes import OwnIndexes
 from .name_order import ordered_by_key, ordered_labels
+from .patches import are_patched, patched
 
 if TYPE_CHECKING:
     from ..text.reader import TextReader
@@ -143,8 +143,8 @@ class OverlayView(TextSearches, VectorSearches):
         stored, changes = self.base.property_keys(), self.changes
 
         def candidates() -> Iterable[str]:
-            patched = [key for _, key in changes.patches]
-            return chain(stored, changes.nodes.by_key(), changes.relationships.by_key(), patched)
+            patched_keys = [key for _, key in changes.patches]
+            return chain(stored, changes.nodes.by_key(), changes.relationships.by_key(), patched_keys)
 
         def is_written(key: str) -> bool:
             return any(not changes.written(element, key).issubset(dead) for element, dead in changes.dead.items())
@@ -409,7 +409,7 @@ class OverlayView(TextSearches, VectorSearches):
         new = slots >= created.base if created else None
         if new is None or not new.any():
             column = self.base.property(element, slots, key)
-            return _patched(column, slots, patches) if patches else column
+            return patched(column, slots, patches) if patches else column
         if new.all():
             column = self._own_values(element, slots, key)
         else:
@@ -417,7 +417,7 @@ class OverlayView(TextSearches, VectorSearches):
             both = [self.base.property(element, slots.take(old), key), self._own_values(element, slots.take(own), key)]
             column = concat(both).take(np.concatenate([old, own]).argsort(kind="stable"))
             column = lift(column.items) if isinstance(column, ListColumn) else column
-        return _patched(column, slots, patches) if patches else column
+        return patched(column, slots, patches) if patches else column
 
     def _own_values(self, element: Element, slots: IntArray, key: str) -> Column:
         """Return the initial values of a property for elements created in this transaction."""
@@ -437,6 +437,9 @@ class OverlayView(TextSearches, VectorSearches):
         changes = self.changes
         if slot < changes.chunks(element).base and not changes.dead[element] and (element, key) not in changes.patches:
             return self.base.item(element, slot, key)
+        patches = changes.patches.get((element, key))
+        if patches is not None and slot in patches and slot not in changes.dead[element]:
+            return unpacked(patches[slot])
         return self.property(element, np.array([slot], np.int64), key).item(0)
 
     def possible_owners(self, element: Element, key: str, among: BitMap | None = None) -> BitMap:
@@ -485,7 +488,7 @@ class OverlayView(TextSearches, VectorSearches):
         written = slots >= self.changes.chunks(element).base
         for (kind, _), patches in self.changes.patches.items():
             if kind is element:
-                written |= np.fromiter(map(patches.__contains__, paced(slots.tolist())), np.bool_, len(slots))
+                written |= are_patched(slots, patches)
         return written
 
     def labels_of(self, slots: IntArray) -> NameSets:
@@ -674,12 +677,3 @@ class OverlayView(TextSearches, VectorSearches):
 
 
 _NONE = BitMap()
-
-
-def _patched(column: Column, slots: IntArray, patches: dict[int, Value]) -> Column:
-    """Return ``column`` with the transaction's property updates applied."""
-    own = {i: patches[slot] for i, slot in enumerate(slots.tolist()) if slot in patches}
-    if not own:
-        return column
-    column = replaced(column, own)
-    return lift(column.items) if isinstance(column, ListColumn) else column

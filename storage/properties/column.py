@@ -7,8 +7,9 @@ valid when a rebuild replaces the layout.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from types import NoneType
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -24,12 +25,13 @@ from memoradb.core.values import Value
 
 from ..disk.section import ReadLater
 from ..graph.bitmaps import bitmap_of
-from .forms import PLAIN_FORMS, Form
+from .blocks import BLOCK_ROWS_MIN, Block
+from .forms import CLASSES, PLAIN_FORMS, Form
 from .key_index import BLOCK_BITS
 from .layout import Layout, in_steps, is_dense, without_nulls
 from .overwrites import Overwrites
 from .row_map import NO_ROW
-from .undo import UndoLog
+from .undo import Slots, UndoLog
 
 if TYPE_CHECKING:
     from .stored import Stored
@@ -192,14 +194,33 @@ class PropertyColumn(ReadLater):
 
     def put_all(self, slots: IntArray, values: Column, position: int) -> None:
         """Overwrite distinct slots that readers can see, recording their old values first."""
+        # Vectors are copied one by one, since a block of them would keep their whole heap in use.
+        if (
+            len(slots) >= BLOCK_ROWS_MIN
+            and self.layout.values.vectors is None
+            and self.overwrites.takes_block(position)
+        ):
+            self._record_block(slots, position)
+        else:
+            self._record_each(slots, position)
+        self.last_change = position
+        self.overwrite(slots, values)
+
+    def _record_block(self, slots: IntArray, position: int) -> None:
+        ordered = np.sort(slots, kind="stable")  # which is linear if they ascend already
+        old = self.layout.gather(ordered)
+        block = Block(ordered, old)
+        classes = map(type, old.items) if isinstance(old, ListColumn) else (CLASSES.get(self.form, NoneType), NoneType)
+        self.overwrites.add_block(block, classes, position)
+        self._undo_log.note_block(self, block.members, old, position)
+
+    def _record_each(self, slots: IntArray, position: int) -> None:
         for start in range(0, len(slots), UNDO_ROWS):
             check_cancelled()
             part = slots[start : start + UNDO_ROWS]
             listed, old = part.tolist(), packed_values(self.layout.gather(part))
             self.overwrites.add_all(listed, old, position)
             self._undo_log.note_all(self, listed, old, position)
-        self.last_change = position
-        self.overwrite(slots, values)
 
     def overwrite(self, slots: IntArray, values: Column) -> None:
         """Overwrite distinct slots without recording undo."""
@@ -214,9 +235,12 @@ class PropertyColumn(ReadLater):
         self.layout.write(slots, values, len(self.owners))
         self._rebuild_if_filled()
 
-    def forget(self, slots: Sequence[int], position: int) -> None:
+    def forget(self, slots: Slots, position: int) -> None:
         """Drop the undo of one write; called by the undo log."""
-        self.overwrites.forget(slots, position)
+        if isinstance(slots, BitMap):
+            self.overwrites.forget_block()
+        else:
+            self.overwrites.forget(slots, position)
 
     def _own(self, slot: int) -> int:
         """Prepare a write to one slot, and return its row. This may replace the layout."""
@@ -306,7 +330,7 @@ class PropertyColumn(ReadLater):
                 self._written = None
 
     def _disown_empty(self, slots: BitMap) -> None:
-        self.disown(slots - BitMap(self.overwrites.by_slot))  # older snapshots still find values in the undo
+        self.disown(slots - self.overwrites.slots())  # older snapshots still find values in the undo
         self.is_surveyed = True
 
 

@@ -3,6 +3,9 @@
 Point reads follow a per-slot version chain. Batch reads use a *patch*: the values, as of one log position, of all slots
 overwritten since. Patches are cached, so scanning an old snapshot costs one extra array access per row rather than a
 dict lookup. Old vectors are kept as ``Packed``.
+
+A large write records one block instead (``old_blocks``). For a reader, the first overwrite of a slot after its position
+counts, whether that is in a chain or in a block. If both have the same position, the block came first.
 """
 
 from __future__ import annotations
@@ -11,21 +14,21 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from itertools import repeat
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, is_run
+from memoradb.core.arrays import distinct, is_run, slots_of
 from memoradb.core.columns import (
     BoolArray,
     Column,
     IntArray,
     StringColumn,
     TypedColumn,
-    concat,
     lift,
     with_packed,
 )
@@ -34,11 +37,15 @@ from memoradb.core.temporal_columns import TemporalColumn, with_zones
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn, vector_column
 
-PATCHES_KEPT: Final = 4
-"""Number of log positions whose patches are cached for active readers."""
+from ..graph.bitmaps import bitmap_of
+from .blocks import LOOKED_UP_MAX, Block, spliced
+from .old_blocks import PATCHES_KEPT, OldBlocks
 
 TAIL_MIN: Final = 256
 """Minimum number of newer overwrites, resolved one at a time, before a patch is rebuilt."""
+
+_UNCHANGED: Final[Any] = object()
+"""Stands for a current value."""
 
 
 class _Patch(Struct, frozen=True):
@@ -62,9 +69,32 @@ class Overwrites:
         """(number of entries trimmed, slots, positions) of the overwrites, in write order."""
         self._dropped = 0
         self._patches: dict[int, _Patch] = {}
+        self._blocks: OldBlocks | None = None
+        """The large overwrites, if there are any."""
 
     def __bool__(self) -> bool:
-        return bool(self.by_slot)
+        return bool(self.by_slot) or self._blocks is not None
+
+    def takes_block(self, position: int) -> bool:
+        """Return whether a block may be added, which it must be before any chain of the same commit."""
+        positions = self._log[2]
+        return not positions or positions[-1] < position
+
+    def add_block(self, block: Block, classes: Iterable[type], position: int) -> None:
+        """Record a block of old values, which have some of ``classes``, before they are overwritten at ``position``."""
+        self.classes = self.classes.union(classes)
+        if self._blocks is None:
+            self._blocks = OldBlocks()
+        self._blocks.add(block, position)
+
+    def forget_block(self) -> None:
+        """Drop the oldest block."""
+        assert self._blocks is not None
+        self._blocks.drop_oldest()
+        if self._blocks.is_empty:
+            self._blocks = None
+        if not self:
+            self.classes = frozenset()
 
     def add(self, slot: int, value: Value, position: int) -> None:
         """Record the old ``value`` of ``slot`` before it is overwritten at ``position``."""
@@ -99,7 +129,7 @@ class Overwrites:
                     del by_slot[slot]
                 else:
                     by_slot[slot] = tuple([change for change in changes if change[0] > position])
-        if not by_slot:
+        if not by_slot and self._blocks is None:
             self.classes = frozenset()
         self._dropped += len(slots)
         dropped, logged, positions = self._log
@@ -110,22 +140,59 @@ class Overwrites:
 
     def old(self, slot: int, position: int, value: Value) -> Value:
         """Return the value of ``slot`` as of ``position``, given its current ``value``."""
-        for at, before in self.by_slot.get(slot, ()):
-            if at > position:
-                return before
-        return value
+        chained = None
+        for change in self.by_slot.get(slot, ()):
+            if change[0] > position:
+                chained = change
+                break
+        blocks = self._blocks
+        if blocks is not None and (in_block := blocks.first(slot, position, self._chained_after)) is not None:
+            # Look again, because the writer may have extended the chain and then added this block meanwhile.
+            chained = chained or (self._first(slot, position) if self.by_slot else None)
+            if chained is None or in_block[0] <= chained[0]:
+                return in_block[1]
+        return value if chained is None else chained[1]
 
     def since(self, position: int) -> IntArray:
         """Return the sorted slots that were overwritten after ``position``."""
+        chained = self._chained_after(position)[0]
+        blocks = self._blocks
+        return distinct(chained) if blocks is None else slots_of(bitmap_of(chained) | blocks.since(position))
+
+    def slots(self) -> BitMap:
+        """Return the slots that have an old version. Writer only."""
+        chained = BitMap(self.by_slot)
+        return chained if self._blocks is None else chained | self._blocks.since(-1)
+
+    def _chained_after(self, position: int) -> tuple[IntArray, IntArray]:
+        """Return the slots and positions of the overwrites in the chains after ``position``, in write order."""
         _, slots, positions = self._log
-        return distinct(np.array(slots[bisect_right(positions, position) :], np.int64))
+        stop = len(positions)  # the writer appends the position last
+        start = bisect_right(positions, position, 0, stop)
+        return np.array(slots[start:stop], np.int64), np.array(positions[start:stop], np.int64)
 
     # --- columns
 
     def patched(self, column: Column, slots: IntArray, position: int) -> Column:
         """Roll ``column``, the current values of ``slots``, back to ``position``. May modify it in place."""
-        if len(slots) < 64:
-            return replaced(column, self._items(enumerate(slots.tolist()), position))
+        if len(slots) <= LOOKED_UP_MAX:
+            if self._blocks is None:
+                items = self._items(enumerate(slots.tolist()), position)
+                if self._blocks is None:  # otherwise a new block may precede those versions
+                    return replaced(column, items)
+            olds = [self.old(slot, position, _UNCHANGED) for slot in slots.tolist()]
+            return replaced(column, {row: old for row, old in enumerate(olds) if old is not _UNCHANGED})
+        if self.by_slot:
+            column = self._unchained(column, slots, position)
+        # Read the blocks last. Their layers have only values that precede those of the chains.
+        if (blocks := self._blocks) is not None:
+            for layer in reversed(blocks.layers(position, self._chained_after)):
+                rows, values = layer.find(slots)
+                if len(rows):
+                    column = values if len(rows) == len(slots) else _merged(column, rows, values)
+        return column
+
+    def _unchained(self, column: Column, slots: IntArray, position: int) -> Column:
         patch = self._patch(position)
         place = patch.place
         if is_run(slots):
@@ -161,7 +228,7 @@ class Overwrites:
         if known is not None and dropped + len(slots) - known.upto <= max(TAIL_MIN, len(known.values) // 8):
             return known
         upto = dropped + len(slots)  # read first, so that concurrent overwrites fall into the tail
-        overwritten = self.since(position).tolist()
+        overwritten = distinct(self._chained_after(position)[0]).tolist()
         before = [(slot, at) for slot in overwritten if (at := self._first(slot, position)) is not None]
         place = np.full(before[-1][0] + 2 if before else 1, -1, np.int32)
         place[[slot for slot, _ in before]] = np.arange(len(before))
@@ -181,6 +248,9 @@ def _merged(column: Column, rows: IntArray, values: Column) -> Column:
         data[rows] = values.data
         return TypedColumn(column.kind, data, _mask(column.mask, values.mask, rows, len(data)))
     if isinstance(column, StringColumn):
+        if isinstance(values, StringColumn) and values.dictionary is column.dictionary:
+            column.codes[rows] = values.codes
+            return column
         strings = values.values()
         if all(v is None or type(v) is str for v in strings):
             find = column.dictionary.code
@@ -195,11 +265,7 @@ def _merged(column: Column, rows: IntArray, values: Column) -> Column:
         return TemporalColumn(
             column.kind, column.arrays, column.zones, _mask(column.mask, values.mask, rows, len(column))
         )
-    if isinstance(column, VectorColumn) or isinstance(values, VectorColumn):
-        sources = np.arange(len(column))
-        sources[rows] = len(column) + np.arange(len(rows))
-        return concat([column, values]).take(sources)
-    return replaced(column, dict(zip(rows.tolist(), values.values(), strict=True)))
+    return spliced(column, rows, values)
 
 
 def _mask(mask: BoolArray | None, new: BoolArray | None, rows: IntArray, length: int) -> BoolArray | None:

@@ -11,13 +11,18 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
+
+from pyroaring import BitMap
 
 from memoradb.core.clock import Clock
-from memoradb.core.footprint import value_bytes
+from memoradb.core.columns import Column, ListColumn, StringColumn
+from memoradb.core.footprint import column_bytes, stored_values_bytes, value_bytes
 from memoradb.core.limits import UNDO_AGE_MS_MAX, UNDO_BYTES_MAX
 from memoradb.core.pieces import spend
 from memoradb.core.values import Value
+
+from .dictionary import StringDictionary
 
 if TYPE_CHECKING:
     from .column import PropertyColumn
@@ -25,12 +30,28 @@ if TYPE_CHECKING:
 RECORD_BYTES = 300
 """Overhead of one slot's undo record: two tuples, a list, and entries in a dict and in arrays."""
 
+BLOCK_BYTES = 1_000
+"""Overhead of a block: its objects, and the headers of its arrays and bitmap."""
+
+Slots: TypeAlias = Sequence[int] | BitMap
+"""The slots that one write changed. A block has a bitmap."""
 
 _PLAIN = frozenset((int, float, bool, type(None)))
 
 
 def _size(old: Value) -> int:
     return RECORD_BYTES + value_bytes(old, stored=True)
+
+
+def block_bytes(old: Column) -> int:
+    """Estimate the memory that some old values and their slots keep in use."""
+    size = BLOCK_BYTES + 10 * len(old)  # each slot is in an array and in a bitmap
+    if isinstance(old, ListColumn):
+        return size + 8 * len(old) + stored_values_bytes(old.items)
+    if isinstance(old, StringColumn) and isinstance(dictionary := old.dictionary, StringDictionary):
+        # The strings outlive a rebuild of their column.
+        size += dictionary.memory_bytes * min(len(old), len(dictionary)) // max(1, len(dictionary))
+    return size + column_bytes(old)
 
 
 class UndoLog:
@@ -48,8 +69,8 @@ class UndoLog:
         self._bytes_max = bytes_max
         self._age_ns_max = age_ms_max * 1_000_000
         self._bytes = self._count = 0
-        self._records: deque[tuple[int, PropertyColumn, Sequence[int], int]] = deque()
-        """(position, column, the slots that one write changed, bytes), oldest first."""
+        self._records: deque[tuple[int, PropertyColumn | None, Slots, int]] = deque()
+        """(position, column or None for an index, slots, bytes), oldest first."""
         self._ages: deque[tuple[int, int]] = deque()
         """(monotonic time, position of the latest record), sampled at each age check."""
 
@@ -71,25 +92,36 @@ class UndoLog:
         plain = _PLAIN.issuperset(map(type, old))
         self._add(position, column, slots, RECORD_BYTES * len(old) if plain else sum(map(_size, old)))
 
-    def _add(self, position: int, column: PropertyColumn, slots: Sequence[int], size: int) -> None:
+    def note_block(self, column: PropertyColumn, slots: BitMap, old: Column, position: int) -> None:
+        """Register a block of old values. Call this before the write."""
+        self._add(position, column, slots, block_bytes(old))
+
+    def note_index_entries(self, size: int, position: int) -> None:
+        """Count the bytes that an index keeps for readers before ``position``, until it is pruned at the horizon."""
+        self._add(position, None, (), size)
+
+    def _add(self, position: int, column: PropertyColumn | None, slots: Slots, size: int) -> None:
         self._records.append((position, column, slots, size))
         self._count += len(slots)
         self._bytes += size
         if self._bytes > self._bytes_max:
             self._shrink()
 
-    def since(self, position: int) -> Iterator[tuple[int, PropertyColumn, Sequence[int]]]:
+    def since(self, position: int) -> Iterator[tuple[int, PropertyColumn, Slots]]:
         """Yield (position, column, slots) of the writes after ``position >= horizon``, newest first. Writer only."""
         for at, column, slots, _ in reversed(self._records):
             if at <= position:
                 return
-            yield at, column, slots
+            if column is not None:
+                yield at, column, slots
 
     def prune(self, oldest: int | None) -> None:
         """Drop the records up to position ``oldest`` (all if None), then enforce the size and age limits."""
         records = self._records
         while records and (oldest is None or records[0][0] <= oldest):
-            spend(4 * len(records[0][2]))  # dropping an old value costs about as much as four cheap items
+            slots = records[0][2]
+            # Dropping an old value, or a whole block, costs about as much as four cheap items.
+            spend(4 if isinstance(slots, BitMap) else 4 * len(slots))
             self._drop()
         self._shrink()
         if self.clock is not None:
@@ -119,6 +151,7 @@ class UndoLog:
 
     def _drop(self) -> None:
         position, column, slots, size = self._records.popleft()
-        column.forget(slots, position)
+        if column is not None:
+            column.forget(slots, position)
         self._count -= len(slots)
         self._bytes -= size

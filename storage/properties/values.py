@@ -133,6 +133,13 @@ def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArra
     return None if all_true(there) else there
 
 
+def _write_temporal(state: State, rows: IntArray | slice, values: TemporalColumn) -> None:
+    arrays = values.arrays if state.zones is None else with_zones(values, state.zones)
+    for array, new in zip((state.data, *state.rest), arrays, strict=True):
+        array[rows] = new
+    state.present[rows] = True if values.mask is None else ~values.mask
+
+
 STEP_ROWS = 1 << 15
 """Values read per step, so that no single call holds the GIL for long."""
 
@@ -307,10 +314,7 @@ class Values(ReadLater):
             state.data[start:stop] = values.data
             state.present[start:stop] = True if values.mask is None else ~values.mask
         elif form is state.form and isinstance(values, TemporalColumn):
-            arrays = values.arrays if state.zones is None else with_zones(values, state.zones)
-            for array, new in zip((state.data, *state.rest), arrays, strict=True):
-                array[start:stop] = new
-            state.present[start:stop] = True if values.mask is None else ~values.mask
+            _write_temporal(state, slice(start, stop), values)
         elif form is Form.STRING and state.dictionary is not None:
             codes = codes_of(values, state.dictionary)
             state.data[start:stop] = np.maximum(codes, 0)
@@ -421,35 +425,53 @@ class Values(ReadLater):
 
     def overwrite(self, slots: IntArray, values: Column) -> None:
         """Overwrite distinct slots."""
-        if isinstance(values := packed(values), VectorColumn) or self.vectors is not None:
+        is_raw = not isinstance(values, LookedUp)
+        if (is_raw and isinstance(values := packed(values), VectorColumn)) or self.vectors is not None:
             values = self._write_vectors(slots, values)
             if isinstance(values, ConstantColumn) and values.value is None and slots.min() >= self.length:
                 return
         if isinstance(values, ListColumn):
             values = typed(values)
-        if self.state.form is Form.EMPTY:
-            first = next((value for value in values.values() if value is not None), None)
-            if first is None:
-                return
-            self.state = started(form_for(first))
         form = form_of(values)
+        if self.state.form is Form.EMPTY:
+            nulls = values.nulls()
+            if nulls is not None and nulls.all():
+                return
+            self.state = started(form_for(values.item(0 if nulls is None else int(nulls.argmin()))))
         stop = int(slots.max()) + 1
         self._reserve(stop)
         self.length = max(self.length, stop)
-        self._dirty.update((slots // CHUNK_ROWS).tolist())
-        state = self.state
-        if isinstance(values, TypedColumn) and not state.misfits and form is state.form:
-            state.data[slots] = values.data
-            state.present[slots] = True if values.mask is None else ~values.mask
-        elif form is Form.STRING and state.dictionary is not None and not state.misfits:
-            codes = codes_of(values, state.dictionary)
-            state.data[slots] = np.maximum(codes, 0)
-            state.present[slots] = codes >= 0
-        else:
+        self._dirty.update(np.flatnonzero(np.bincount(slots // CHUNK_ROWS)).tolist())
+        # Listing the misfits must not cost more than the write.
+        if len(slots) < len(self.state.misfits) or not self._put_in_arrays(slots, values, form):
             for slot, value in zip(slots.tolist(), values.values(), strict=True):
                 self._put(slot, value)
         if self.state.dictionary is not None:
             self._maybe_plain(self.state.dictionary)
+
+    def _put_in_arrays(self, slots: IntArray, values: Column, form: Form) -> bool:
+        """Try to write values that all have ``form`` at once, and return whether the column's arrays take them."""
+        state = self.state
+        if state.form is Form.LIST or form not in (state.form, Form.EMPTY):
+            return False
+        if form is Form.EMPTY:
+            state.present[slots] = False
+        elif isinstance(values, TypedColumn):
+            state.data[slots] = values.data
+            state.present[slots] = True if values.mask is None else ~values.mask
+        elif isinstance(values, TemporalColumn):
+            _write_temporal(state, slots, values)
+        elif state.dictionary is not None:
+            codes = codes_of(values, state.dictionary)
+            state.data[slots] = np.maximum(codes, 0)
+            state.present[slots] = codes >= 0
+        else:
+            return False
+        if state.misfits:
+            misfits = np.fromiter(state.misfits, np.int64, len(state.misfits))
+            for slot in misfits.compress(is_in(misfits, slots)).tolist():
+                del state.misfits[slot]
+        return True
 
     def clear(self, slots: IntArray) -> None:
         """Remove the vectors and the values of a list at slots that no snapshot can read. This copies nothing."""

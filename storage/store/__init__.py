@@ -10,4 +10,5 @@ stores. ``prepared`` shortens the time for which a large ``apply`` holds the wri
 ``pinned_dict`` holds labels and type counts, ``visible`` a guard's part of them, and ``names`` lists names on demand.
 ``null_proofs`` keeps the costliest kind of fact across commits, and ``spaces_cache`` what restricted callers cache.
 ``reclaimer`` frees what no snapshot can read. ``long_values`` names the properties for which batches must be small.
+``repeats`` finds possible duplicates for ``constraints``.
 """

@@ -12,7 +12,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import LimitError, WriteConflict
@@ -69,10 +69,15 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
         store.add_relationships(new.type, ids, sources, targets)
         if new.properties:
             upkeep.created(store, Element.RELATIONSHIP, start, new.count, (new.type,), new.properties, position)
+    updates = ()
+    if store.indexes and (changeset.properties or changeset.labels):
+        updates = upkeep.begin_updates(store, changeset)
     for change in changeset.properties:
         _set_properties(store, change.element, change.key, change.ids, change.values, position)
     for change in changeset.labels:
-        _set_labels(store, change.label, store.nodes.slots_of(change.ids), change.remove, position)
+        _set_labels(store, change.label, store.nodes.slots_of(change.ids), change.remove)
+    for update in updates:
+        upkeep.finish(store, update, position)
     if len(changeset.delete_relationships):
         _delete_relationships(store, store.relationships.slots_of(changeset.delete_relationships), position)
     if len(changeset.delete_nodes):
@@ -145,31 +150,21 @@ def _set_properties(
     table = store.table(element)
     column = store.column(element, key)
     note_removals(store, element, key, ids, values, position)
-    indexes = upkeep.concerned(store, element, key=key)
-    if not indexes and len(ids) == 1:
+    if len(ids) == 1:
         column.put(table.slot_of(ids.item(0)), values.item(0), position)
         return
     slots = table.slots_of(ids)
-    if len(slots) >= PUT_TOGETHER_MIN and len(distinct(slots)) == len(slots):
-        moved = slots.take(upkeep.changing(store, element, key, slots, values)) if indexes else slots
-        before = [upkeep.rows_of(store, i.definition, moved) for i in indexes]
+    if len(slots) >= PUT_TOGETHER_MIN and len(bitmap_of(slots)) == len(slots):
         column.put_all(slots, values, position)
-        upkeep.replaced(store, indexes, moved, before, position)
         return
-    for row, value in enumerate(values.values()):
-        one = slots[row : row + 1]
-        before = [upkeep.rows_of(store, i.definition, one) for i in indexes]
-        column.put(one.item(0), value, position)
-        upkeep.replaced(store, indexes, one, before, position)
+    for slot, value in zip(slots.tolist(), values.values(), strict=True):
+        column.put(slot, value, position)
 
 
-def _set_labels(store: GraphStore, label: str, slots: IntArray, remove: bool, position: int) -> None:
-    indexes = upkeep.concerned(store, Element.NODE, label=label)
-    before = [upkeep.rows_of(store, i.definition, slots) for i in indexes]
+def _set_labels(store: GraphStore, label: str, slots: IntArray, remove: bool) -> None:
     known = store.labels.get(label, BitMap())
     change = bitmap_of(slots)
     store.labels[label] = known - change if remove else known | change
-    upkeep.replaced(store, indexes, slots, before, position)
 
 
 def _delete_relationships(store: GraphStore, slots: IntArray, position: int) -> None:

@@ -12,26 +12,28 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import numpy as np
-from msgspec import Struct, field
+from msgspec import Struct
 from msgspec.structs import replace
-from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, ListColumn, lift
+from memoradb.core.columns import BoolArray, Column, IntArray, concat
 from memoradb.core.errors import ConstraintError, ExistenceViolation, TypeViolation, UniqueViolation
 from memoradb.core.property_type import PropertyType
 from memoradb.core.semantics import is_equal_to_itself, type_name
 from memoradb.core.values import Value
 
 from ..changeset import Changeset, NewNodes
-from ..graph.bitmaps import bitmap_of, contained
+from ..graph.bitmaps import bitmap_of
 from ..index.composite_index import CompositeIndex, is_own_key, key_of
+from ..index.effects import Effect, joined_ids, latest_values, new_elements, updated_ids
+from ..index.entries import differing
 from ..index.index import Index
 from ..index.range_index import RangeIndex
-from ..index.upkeep import TOGETHER_MIN, changing
+from ..index.upkeep import TOGETHER_MIN
 from ..view import Element, GraphView, IndexDefinition, IndexKind
+from .repeats import may_repeat
 
 if TYPE_CHECKING:
     from .graph_store import GraphStore
@@ -44,6 +46,9 @@ VALUE_CHARACTERS_MAX = 80
 
 PIECE_ROWS = 8_192
 """Elements checked per step."""
+
+SORTED_PART = 8
+"""A change of at least one in this many elements is checked by sorting all, which costs less than a seek for each."""
 
 _UniqueIndex: TypeAlias = RangeIndex | CompositeIndex
 
@@ -58,13 +63,20 @@ class Rows(Struct, frozen=True):
         """Yield one tuple of values per element."""
         return zip(*(column.values() for column in self.columns), strict=True)
 
+    def where(self, is_kept: BoolArray) -> Rows:
+        """Return the rows that a mask selects."""
+        if is_kept.all():
+            return self
+        rows = np.flatnonzero(is_kept)
+        return Rows(self.ids.take(rows), [column.take(rows) for column in self.columns])
+
 
 class Touched(Struct):
     """The effect of a changeset on the elements of one constraint."""
 
-    parts: list[Rows] = field(default_factory=list)
+    parts: list[Rows]
     """Final values of the touched elements that the constraint covers after the commit."""
-    leaving: Collection[int] = frozenset()
+    leaving: IntArray
     """Ids of changed or deleted elements, whose entries in the store's index are stale."""
 
 
@@ -89,7 +101,9 @@ def check(store: GraphStore, changeset: Changeset) -> None:
                 _check_parts(definition, touched.parts)
                 if definition.kind.is_unique:
                     assert isinstance(index, _UniqueIndex)
-                    _check_unique(definition, touched.parts, store, index, touched.leaving)
+                    suspects = _suspects(store, definition, touched)
+                    if suspects:
+                        _check_unique(definition, suspects, store, index, frozenset(touched.leaving.tolist()))
     for definition in changeset.create_indexes:
         if definition.kind.is_constraint:
             _check_new(definition, _all_rows(store, changeset, definition))
@@ -103,8 +117,11 @@ def _without_rewrites(store: GraphStore, changeset: Changeset, definition: Index
         return changeset
     for number, c in enumerate(changes):
         if len(c.ids) >= TOGETHER_MIN and len(distinct(c.ids)) == len(c.ids):
-            rows = changing(store, element, c.key, store.table(element).slots_of(c.ids), c.values)
-            changes[number] = replace(c, ids=c.ids.take(rows), values=c.values.take(rows))
+            slots = store.table(element).slots_of(c.ids)
+            differs = differing(latest_values(store, element, c.key, np.maximum(slots, 0)), c.values) | (slots < 0)
+            if not differs.all():
+                rows = np.flatnonzero(differs)
+                changes[number] = replace(c, ids=c.ids.take(rows), values=c.values.take(rows))
     return replace(changeset, properties=tuple(c for c in changes if len(c.ids)))
 
 
@@ -193,6 +210,22 @@ _parsed = lru_cache(64)(PropertyType.parse)
 def _absent(column: Column) -> BoolArray:
     nulls = column.nulls()
     return np.zeros(len(column), np.bool_) if nulls is None else nulls
+
+
+def _suspects(store: GraphStore, definition: IndexDefinition, touched: Touched) -> list[Rows]:
+    """Return the touched rows that may be duplicates. If they are many, sorting all values rules out most."""
+    count = sum(len(part.ids) for part in touched.parts)
+    is_node = definition.element is Element.NODE
+    listed = len(store.labels.get(definition.labels[0], ())) if is_node else store.relationships.count
+    if count < TOGETHER_MIN or count * SORTED_PART < listed:
+        return touched.parts
+    parts = [part for part in (*touched.parts, _untouched(store, definition, touched)) if len(part.ids)]
+    columns = [concat([part.columns[key] for part in parts]) for key in range(len(definition.keys))]
+    rows = np.flatnonzero(may_repeat(columns)[:count])
+    if not len(rows):
+        return []
+    ids = np.concatenate([part.ids for part in touched.parts])
+    return [Rows(ids.take(rows), [column.take(rows) for column in columns])]
 
 
 def _check_unique(
@@ -311,101 +344,33 @@ def _shown(value: Value) -> str:
 # --- effects of a changeset
 
 
-class _Chunk(Struct, frozen=True):
-    """A run of new elements, and whether the constraint covers their initial labels or type."""
-
-    first_id: int
-    count: int
-    covered: bool
-    columns: Sequence[Column]
-
-
-def _chunks(changeset: Changeset, definition: IndexDefinition) -> list[_Chunk]:
-    label = definition.labels[0]
-    new = changeset.new_nodes if definition.element is Element.NODE else changeset.new_relationships
-    found: list[_Chunk] = []
-    for item in new:
-        covered = label in item.labels if isinstance(item, NewNodes) else label == item.type
-        null = ConstantColumn(None, item.count)
-        columns = [item.properties.get(key, null) for key in definition.keys]
-        found.append(_Chunk(item.first_id, item.count, covered, columns))
-    return found
-
-
 def _touched(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> Touched:
-    element, label = definition.element, definition.labels[0]
-    node = element is Element.NODE
-    patches = [c for c in changeset.properties if c.element is element and c.key in definition.keys]
-    labels = [c for c in changeset.labels if c.label == label] if node else []
-    deleted = changeset.delete_nodes if node else changeset.delete_relationships
-    chunks = _chunks(changeset, definition)
-    if not patches and not labels:
-        parts = [Rows(np.arange(c.first_id, c.first_id + c.count), c.columns) for c in chunks if c.covered]
-        return Touched(parts, frozenset(deleted.tolist()))
-    changed = distinct(np.concatenate([c.ids for c in (*patches, *labels)]))
-    parts: list[Rows] = []
-    values: dict[int, list[Value]] = {}
-    covered: dict[int, bool] = {}
-    for chunk in chunks:
-        ids = np.arange(chunk.first_id, chunk.first_id + chunk.count)
-        as_created = ~is_in(ids, changed)
-        if chunk.covered and as_created.any():
-            kept = np.flatnonzero(as_created)
-            parts.append(Rows(ids.take(kept), [column.take(kept) for column in chunk.columns]))
-        for position in np.flatnonzero(~as_created).tolist():
-            id = chunk.first_id + position
-            values[id] = [column.item(position) for column in chunk.columns]
-            covered[id] = chunk.covered
-    _add_old(store, definition, changed, values, covered)
-    for change in patches:
-        number = definition.keys.index(change.key)
-        for id, value in zip(change.ids.tolist(), change.values.values(), strict=True):
-            values[id][number] = value
-    for change in labels:
-        covered.update(dict.fromkeys(change.ids.tolist(), not change.remove))
-    gone = frozenset(deleted.tolist())
-    rest = [id for id in sorted(values) if covered[id] and id not in gone]
-    if rest:
-        columns = [_column([values[id][i] for id in rest]) for i in range(len(definition.keys))]
-        parts.append(Rows(np.array(rest, np.int64), columns))
-    return Touched(parts, gone | frozenset(changed.tolist()))
+    deleted = changeset.delete_nodes if definition.element is Element.NODE else changeset.delete_relationships
+    created = [
+        Rows(np.arange(new.first_id, new.first_id + new.count), new.columns)
+        for new in new_elements(changeset, definition)
+        if new.is_covered
+    ]
+    updates = updated_ids(changeset, definition)
+    if not any(map(len, updates)):
+        return Touched(created, deleted)
+    ids = joined_ids(updates)
+    final = Effect(store, changeset, definition, ids).after()
+    stays = final.covered & ~is_in(ids, deleted) if len(deleted) else final.covered
+    parts = [rows.where(~is_in(rows.ids, ids)) for rows in created]
+    parts.append(Rows(ids, final.columns).where(stays))
+    return Touched([part for part in parts if len(part.ids)], np.concatenate([ids, deleted]))
 
 
-def _add_old(
-    store: GraphStore,
-    definition: IndexDefinition,
-    changed: IntArray,
-    values: dict[int, list[Value]],
-    covered: dict[int, bool],
-) -> None:
-    """Fill ``values`` and ``covered`` from the store for the changed elements that already exist."""
-    ids = np.array([id for id in changed.tolist() if id not in values], np.int64)
-    slots = store.table(definition.element).slots_of(ids)
-    known = np.flatnonzero(slots >= 0)  # a changeset with unknown ids cannot be applied anyway
-    ids, slots = ids.take(known), slots.take(known)
-    if definition.element is Element.NODE:
-        has = contained(slots, store.labels.get(definition.labels[0], BitMap()))
-    else:
-        has = store.relationships.type_code.take(slots) == store.type_codes.get(definition.labels[0], -1)
-    columns = [store.columns[definition.element].get(key) for key in definition.keys]
-    null = ConstantColumn(None, len(slots))
-    held = [(null if c is None else c.gather(slots, store.position)).values() for c in columns]
-    for id, row, there in zip(ids.tolist(), zip(*held, strict=True), has.tolist(), strict=True):
-        values[id], covered[id] = list(row), there
-
-
-def _column(items: list[Value]) -> Column:
-    return ListColumn(items) if len(items) < 16 else lift(items)
+def _untouched(store: GraphStore, definition: IndexDefinition, touched: Touched) -> Rows:
+    """Return the stored rows of a constraint that a changeset leaves as they are."""
+    table = store.table(definition.element)
+    leaving = table.slots_of(touched.leaving)
+    slots = slots_of(store.covered(definition) - bitmap_of(leaving.compress(leaving >= 0)))
+    return Rows(table.ids_of(slots), [latest_values(store, definition.element, key, slots) for key in definition.keys])
 
 
 def _all_rows(store: GraphStore, changeset: Changeset, definition: IndexDefinition) -> list[Rows]:
     """Return all rows that a new constraint will cover once ``changeset`` is applied."""
     touched = _touched(store, changeset, definition)
-    slots, columns = store.indexed_values(definition)
-    table = store.table(definition.element)
-    leaving = table.slots_of(np.array(sorted(touched.leaving), np.int64))
-    leaving = leaving.compress(leaving >= 0)
-    if len(leaving):
-        kept = np.flatnonzero(~contained(slots, bitmap_of(leaving)))
-        slots, columns = slots.take(kept), [column.take(kept) for column in columns]
-    return [Rows(table.ids_of(slots), columns), *touched.parts]
+    return [_untouched(store, definition, touched), *touched.parts]

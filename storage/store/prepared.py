@@ -1,4 +1,4 @@
-"""The work on new elements that a large commit does before it takes the writer lock. It only reads the store."""
+"""The work on new values that a large commit does before it takes the writer lock. It only reads the store."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.text_column import TextColumn
 from memoradb.core.vector_columns import VectorColumn
 
-from ..changeset import Changeset, NewNodes, NewRelationships
+from ..changeset import Changeset, NewNodes, NewRelationships, SetProperties
 from ..properties.column import PropertyColumn
 from ..properties.forms import Form, form_of
 from ..view import Element
@@ -36,7 +36,15 @@ def prepared(store: GraphStore, changeset: Changeset) -> Changeset:
         changeset,
         new_nodes=tuple(_joined(*run, nodes) for run in _runs(changeset.new_nodes)),
         new_relationships=tuple(_joined(*run, relationships) for run in _runs(changeset.new_relationships)),
+        properties=tuple(_looked_up(change, store) for change in changeset.properties),
     )
+
+
+def _looked_up(change: SetProperties, store: GraphStore) -> SetProperties:
+    if len(change.ids) < ROWS_MIN or not isinstance(change.values, ListColumn):
+        return change
+    stored = store.columns[change.element].get(change.key)
+    return replace(change, values=_column([change.values], _form(change.values), stored))
 
 
 def _runs(chunks: Sequence[New]) -> Iterator[tuple[list[New], dict[str, Form]]]:

@@ -245,7 +245,7 @@ class _Follow:
     def __init__(self, store: GraphStore, merged: Merged, keep_undo: bool) -> None:
         self._store = store
         self._tops = {element: store.table(element).count for element in Element}
-        self._rows: list[tuple[Index, Ints, list[upkeep.Row]]] = []
+        self._updates: list[upkeep.Update] = []
         for index in list(store.indexes.values()):
             if not _concerns(merged, index):
                 continue
@@ -258,7 +258,7 @@ class _Follow:
                 store.refill_later(index.definition, segments)
                 continue
             index.settle()
-            self._rows.append((index, slots, upkeep.rows_of(store, index.definition, slots)))
+            self._updates.append(upkeep.begin(store, index, slots))
 
     def _changed(self, merged: Merged, index: Index) -> Ints:
         """Return the slots of existing elements whose index entries the batch may change."""
@@ -273,13 +273,14 @@ class _Follow:
         else:
             ids.append(merged.delete_relationships)
         slots = self._store.table(element).slots_of(distinct(np.concatenate(ids))) if ids else np.zeros(0, np.int64)
-        return slots.compress((slots >= 0) & (slots < self._tops[element]))
+        return np.sort(slots.compress((slots >= 0) & (slots < self._tops[element])))
 
     def finish(self, position: int) -> None:
         """Update the indexes after the batch has been written to columns and bitmaps."""
         store = self._store
-        for index, changed, rows in self._rows:
-            upkeep.replaced(store, [index], changed, [rows], position)
+        for update in self._updates:
+            upkeep.finish(store, update, position)
+            index = update.index
             definition = index.definition
             top = self._tops[definition.element]
             covered = store.covered_slots(definition)

@@ -20,6 +20,7 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..disk.section import Section
+from ..index.entries import Entries
 from ..index.rebuilt import Fill, RunBuild, differences
 from ..index.reclaiming import Reclaiming
 from ..merge_policy import ENTRIES
@@ -28,7 +29,7 @@ from .batches import extend_by_batch, is_batch
 from .compaction import Finish, copied, has_wasteful_dictionaries, without_dead_segments
 from .dump import Dump
 from .links import Graph
-from .prepared import Prepared
+from .prepared import Prepared, batches_of
 from .reader import Cached, TextReader
 from .settings import Settings, text_of
 from .table import LATEST, Row, Table
@@ -102,19 +103,24 @@ class FulltextIndex:
 
     # --- changes
 
-    def prepare(self, changeset: Changeset | None) -> None:
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
         """Index the texts that this thread will commit, while it blocks no writer. None discards them."""
         self._prepared.clear()
         if changeset is not None:
-            self._prepared.fill(changeset, self.definition, self._settings, self._cached.table)
+            self._prepared.fill(
+                batches_of(changeset, self.definition, added), self.definition, self._settings, self._cached.table
+            )
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
-        if not (self._prepared.drafts and self._adopted(slots, [column.values() for column in values], position)):
-            self._extend(self._cached.table, slots, values, position)
+        self._append(slots, values, position)
         self._cached.release()
         if self.successor is not None:
             self.successor.add(slots, values, position)
+
+    def _append(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
+        if not (self._prepared.drafts and self._adopted(slots, [column.values() for column in values], position)):
+            self._extend(self._cached.table, slots, values, position)
 
     def _adopted(self, slots: IntArray, values: Sequence[Sequence[Value]], position: int) -> bool:
         """Append the draft of some elements, given their values by key. Return whether there is one."""
@@ -149,6 +155,16 @@ class FulltextIndex:
         self._cached.release()
         if self.successor is not None:
             self.successor.replace(slot, old, new, position)
+
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        self.settle()
+        if len(old):
+            self._cached.table.remove_all(old.slots, position)
+        if len(new):
+            self._append(new.slots, new.values, position)
+        self._cached.release()
+        if self.successor is not None:
+            self.successor.replace_all(old, new, position)
 
     def prune(self, oldest: int | None) -> None:
         """Do nothing: dropping rows takes a copy, which is left to ``reclaim``."""

@@ -1,12 +1,12 @@
 """The indexing that a commit does before it takes the writer lock.
 
-It analyses its texts, and indexes new batches and long texts in *drafts*: private tables that the index only appends.
+It analyses its texts, and indexes batches and long texts in *drafts*: private tables that the index only appends.
 """
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final, TypeAlias
 
@@ -14,6 +14,7 @@ from memoradb.core.pieces import paced
 from memoradb.core.values import Value
 
 from ..changeset import Changeset
+from ..index.entries import Entries
 from ..view import Element, IndexDefinition
 from .batches import extend_by_batch, is_batch
 from .settings import Analysed, Settings, text_of
@@ -39,10 +40,10 @@ class Prepared(threading.local):
         """Discard everything."""
         self.texts, self.drafts = {}, {}
 
-    def fill(self, changeset: Changeset, index: IndexDefinition, settings: Settings, target: Table) -> None:
-        """Prepare a changeset. The words of drafts are added to the vocabularies of ``target``."""
+    def fill(self, batches: Iterable[Batch], index: IndexDefinition, settings: Settings, target: Table) -> None:
+        """Prepare some batches. The words of drafts are added to the vocabularies of ``target``."""
         texts, room = self.texts, PREPARED_CHARACTERS
-        for batch in _batches(changeset, index):
+        for batch in batches:
             key = _texts(batch)
             own = list(filter(None, chain.from_iterable(key)))
             size = sum(map(len, own))
@@ -78,8 +79,11 @@ def _texts(batch: Batch) -> tuple[tuple[str | None, ...], ...]:
     return tuple(tuple(map(text_of, paced(values))) for values in batch)
 
 
-def _batches(changeset: Changeset, index: IndexDefinition) -> Iterator[Batch]:
-    """Yield the elements that are created together, then each changed value as if it were its element's only one."""
+def batches_of(changeset: Changeset, index: IndexDefinition, added: Entries | None) -> Iterator[Batch]:
+    """Yield the elements that are created together, and then those that a large update has ``added``.
+
+    Of a small update, each changed value is yielded as if it were its element's only one.
+    """
     labels, fields = set(index.labels), index.fields
     if index.element is Element.NODE:
         created = [new.properties for new in changeset.new_nodes if not labels.isdisjoint(new.labels)]
@@ -88,6 +92,10 @@ def _batches(changeset: Changeset, index: IndexDefinition) -> Iterator[Batch]:
     for columns in created:
         if count := max((len(columns[key]) for key in fields if key in columns), default=0):
             yield [columns[key].values() if key in columns else [None] * count for key in fields]
+    if added is not None:
+        if len(added):
+            yield [column.values() for column in added.values[: len(fields)]]
+        return
     for put in changeset.properties:
         if put.element is index.element and put.key in fields:
             for value in paced(put.values.values()):

@@ -202,14 +202,26 @@ class Table:
 
     def remove(self, slot: int, position: int) -> None:
         """End the rows of an element, if it has any."""
+        last_rows = self._last_rows()
+        if (last := last_rows.get(slot)) >= 0:
+            last_rows.remove(slot)
+            self._end(range(last - self.columns["part"].item(last), last + 1), position)
+
+    def remove_all(self, slots: IntArray, position: int) -> None:
+        """Run ``remove`` for distinct slots."""
+        last = self._last_rows().remove_all(slots)
+        counts = self.columns["part"].take(last).astype(np.int64) + 1
+        self._end(np.repeat(last + 1 - counts.cumsum(), counts) + np.arange(counts.sum()), position)
+
+    def _last_rows(self) -> SlotRows:
         if self._last is None:
             self._last = self.at(LATEST).rows_by_slot()
-        if (last := self._last.get(slot)) >= 0:
-            self._last.remove(slot)
-            rows = range(last - self.columns["part"].item(last), last + 1)
-            self.dead = _appended(self.dead, self.deaths, rows)
-            self._died = _appended(self._died, self.deaths, [position] * len(rows))
-            self.deaths += len(rows)
+        return self._last
+
+    def _end(self, rows: Sequence[int] | Numbers, position: int) -> None:
+        self.dead = _appended(self.dead, self.deaths, rows)
+        self._died = _appended(self._died, self.deaths, [position] * len(rows))
+        self.deaths += len(rows)
 
     def without(self, is_dropped: BoolArray, rewrite: Rewrite) -> Table:
         """Return a table without the dead rows of a mask over all rows; see ``Stream.without``. Writer only."""

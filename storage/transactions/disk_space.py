@@ -131,5 +131,5 @@ def only_deletes(changeset: Changeset) -> bool:
         or changeset.new_relationships
         or changeset.create_indexes
         or any(not change.remove for change in changeset.labels)
-        or any(value is not None for change in changeset.properties for value in change.values.values())
+        or any((nulls := change.values.nulls()) is None or not nulls.all() for change in changeset.properties)
     )

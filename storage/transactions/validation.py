@@ -60,10 +60,18 @@ class Since:
     @cached_property
     def _written(self) -> dict[tuple[Element, str], BitMap]:
         """The overwritten slots for each (element kind, key), read from the undo log."""
-        found = {}
+        singles: dict[PropertyColumn, list[int]] = {}
+        blocks: dict[PropertyColumn, list[BitMap]] = {}
         for _, column, slots in self._undo.since(self.base.position):
-            found.setdefault(column, []).extend(slots)
-        return {self._names[column]: BitMap(slots) for column, slots in found.items()}
+            listed = singles.setdefault(column, [])
+            if isinstance(slots, BitMap):
+                blocks.setdefault(column, []).append(slots)
+            else:
+                listed.extend(slots)
+        return {
+            self._names[column]: BitMap.union(BitMap(slots), *blocks.get(column, ()))
+            for column, slots in singles.items()
+        }
 
     @cached_property
     def _names(self) -> dict[PropertyColumn, tuple[Element, str]]:

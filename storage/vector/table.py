@@ -164,6 +164,17 @@ class VectorTable:
             self._living -= 1
             self._deaths += 1
 
+    def remove_all(self, slots: IntArray, position: int) -> None:
+        """Run ``remove`` for distinct slots."""
+        self.settle()
+        rows = self._live_rows.take(slots)
+        rows = rows.compress(rows >= 0)
+        if len(rows):
+            self._last_death = self._died[rows] = position
+            self._live_rows.remove_all(slots)
+            self._living -= len(rows)
+            self._deaths += len(rows)
+
     @property
     def has_unused_rows(self) -> bool:
         """Whether many rows are dead and in no segment, so that only old snapshots can prevent ``renumbered``."""

@@ -15,6 +15,7 @@ from memoradb.core.vector_columns import vector_column
 
 from ..changeset import Changeset
 from ..disk.section import Section
+from ..index.entries import Entries
 from ..index.rebuilt import PROBLEMS_MAX, differences
 from ..index.reclaiming import Reclaiming
 from ..view import ONLINE, IndexDefinition, IndexState, VectorHits
@@ -69,7 +70,14 @@ class VectorIndex:
         if new is not None:
             self.add(np.array([slot]), [vector_column(new)], position)
 
-    def prepare(self, changeset: Changeset | None) -> None:
+    def replace_all(self, old: Entries, new: Entries, position: int) -> None:
+        if len(old):
+            for table in self.tables.values():
+                table.remove_all(old.slots, position)
+        if len(new):
+            self.add(new.slots, new.values, position)
+
+    def prepare(self, changeset: Changeset | None, added: Entries | None = None) -> None:
         """Do nothing: no work can be done ahead of a commit."""
 
     @property

@@ -31,6 +31,7 @@ CHANGES = [
     "MATCH (n:P {a: 3}) REMOVE n:P",
     "CREATE (:P)",
 ]
+LARGE_CHANGE = "MATCH (n:P) SET n.a = n.a + 1, n.t = n.t + '!', n.p = point({x: n.a, y: 2}), n.e = [2.0, n.a / 3.0]"
 INDEXES = [
     "CREATE INDEX i FOR (n:P) ON (n.a)",
     "CREATE INDEX i FOR (n:P) ON (n.a, n.t)",
@@ -78,7 +79,9 @@ def cancelled_ever_later(db: Database, text: str) -> tuple[int, list[Any]]:
 def test_a_cancelled_build_or_commit_leaves_no_trace(db: Database, text: str) -> None:
     cancelled_ever_later(db, text)
     cancelled_ever_later(db, ADD.replace("$a", "5000"))
+    cancelled_ever_later(db, LARGE_CHANGE)
     assert db.storage.failure is None and not problems(db) and db.snapshot().node_count() == 1_300
+    assert db.execute("MATCH (n:P) WHERE n.t = 'word ' + (n.a - 1) + '!' RETURN count(*)").value() == 1_300
 
 
 def test_replay_search_and_checkpoints_can_be_cancelled_and_repeated(db: Database) -> None:
@@ -139,6 +142,19 @@ def test_no_writer_outruns_a_background_build(db: Database, text: str, monkeypat
     gate.opened.set()
     db.execute("CALL db.awaitIndexes(60)")
     assert next(starts) == 10_600 and not problems(db)
+
+
+@pytest.mark.parametrize("text", INDEXES)
+def test_a_background_build_includes_large_changes(db: Database, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    gate = Gate(db.storage)
+    monkeypatch.setattr("memoradb.storage.index.populating.ROWS", 500)
+    db.execute(text)
+    assert isinstance(db.storage.store.indexes["i"], PopulatingIndex)
+    for change in (LARGE_CHANGE, "MATCH (n:P) WHERE n.a % 3 = 0 DELETE n", *CHANGES):
+        db.execute(change)
+    gate.opened.set()
+    db.execute("CALL db.awaitIndexes(60)")
+    assert not problems(db)
 
 
 @pytest.mark.parametrize("similarity", ["cosine", "euclidean"])

@@ -17,6 +17,7 @@ from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index import range_index
 from memoradb.storage.index.condition import Keys, between
+from memoradb.storage.index.entries import Entries
 from memoradb.storage.index.frozen import Frozen, Run, StringRun, are_gone, run_of
 from memoradb.storage.index.interval import NOT_NULL, Interval
 from memoradb.storage.index.range_index import RangeIndex
@@ -129,7 +130,9 @@ def test_what_changes_together_is_what_changes_one_by_one(
     for position, replaced in enumerate(rounds, start + 1):
         rows = [(slot, [held[slot]], [new]) for slot, new in replaced.items() if slot in held]
         if rows:
-            together.replace_all([(s, old if old[0] is not None else None, new) for s, old, new in rows], position)
+            changed, olds, news = zip(*sorted(rows, key=lambda row: row[0]), strict=True)
+            sides = (Entries(np.array(changed), [lift([row[0] for row in side])]) for side in (olds, news))
+            together.replace_all(*(side.with_values() for side in sides), position)
         for slot, old, new in rows:
             alone.replace(slot, old, new, position)
             held[slot] = new[0]

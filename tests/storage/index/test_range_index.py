@@ -14,6 +14,7 @@ from memoradb.core.temporal import Date
 from memoradb.core.values import Value
 from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import between
+from memoradb.storage.index.entries import Entries
 from memoradb.storage.index.interval import Interval
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
@@ -156,13 +157,15 @@ def test_integers_and_strings_are_their_own_keys():
 def test_an_element_that_enters_has_changed_but_leaves_no_entry_behind(old):
     made = holding()
     made.replace(0, old, [1], 5)
-    made.replace_all([(1, old, [1])], 5)
+    entering = Entries(np.array([1]), [lift([1])])
+    made.replace_all(entering.slice(0, 0), entering, 5)
     assert list(made.changed_since(4)) == made.removals.since(4) == [0, 1]
 
 
 def test_an_older_reader_gets_only_the_removed_entries_that_match():
     made = holding("a", "b")
-    made.remove_all([0, 1], ["a", "b"], 5)
+    leaving = Entries(np.array([0, 1]), [lift(["a", "b"])])
+    made.replace_all(leaving, leaving.slice(0, 0), 5)
     assert made.seek("b", 4) == made.candidates(Interval.starting_with("b"), 4).tolist() == [1]
 
 

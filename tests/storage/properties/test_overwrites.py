@@ -1,5 +1,6 @@
 """Reads at old log positions stay typed and match a model that keeps every state."""
 
+import random
 from collections.abc import Callable
 
 import numpy as np
@@ -11,8 +12,10 @@ from memoradb.core.columns import Column, StringColumn, TypedColumn, lift
 from memoradb.core.temporal import Date, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
+from memoradb.storage.properties.blocks import BLOCK_ROWS_MIN, Block
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.undo import UndoLog
+from tests.storage.work import calls_to
 
 ROWS = 100
 MAKERS: list[Callable[[int], Value]] = [
@@ -86,3 +89,42 @@ def test_forgotten_overwrites_leave_no_trace_of_themselves() -> None:
     log.prune(4_990)
     assert column.gather(np.arange(100), 4_990).values() == expected
     assert len(column.overwrites.since(4_990)) == 9
+
+
+@pytest.mark.parametrize("make", MAKERS)
+def test_blocks_and_single_writes_in_any_order_give_each_position_its_values(make: Callable[[int], Value]) -> None:
+    choice = random.Random(1)
+    log = UndoLog()
+    column = PropertyColumn(log)
+    model = [make(i) for i in range(3 * BLOCK_ROWS_MIN)]
+    column.append(0, lift(list(model)))
+    states = [list(model)]
+    oldest = 0
+    for position in range(1, 40):
+        for _ in range(choice.choice([1, 1, 3])):  # a commit may write a key several times
+            slots = choice.sample(range(len(model)), choice.choice([1, 30, BLOCK_ROWS_MIN, len(model)]))
+            values = [make(choice.randrange(50)) if choice.random() < 0.9 else None for _ in slots]
+            values[0] = "misfit" if position % 10 == 0 else values[0]
+            column.put_all(np.array(slots), lift(values), position)
+            for slot, value in zip(slots, values, strict=True):
+                model[slot] = value
+        states.append(list(model))
+        if position % 7 == 0:
+            oldest += 3
+            log.prune(oldest)
+        for at in (oldest, choice.randint(oldest, position)):
+            for slots in (range(len(model)), choice.sample(range(len(model)), choice.choice([5, 70]))):
+                assert [column.item(slot, at) for slot in slots[:20]] == [states[at][slot] for slot in slots[:20]]
+                assert column.gather(np.array(slots), at).values() == [states[at][slot] for slot in slots]
+    log.prune(None)
+    assert not column.overwrites and log.bytes == 0
+
+
+def test_a_reader_does_not_search_each_of_many_blocks() -> None:
+    column = PropertyColumn()
+    column.append(0, lift(list(range(100 * BLOCK_ROWS_MIN))))
+    slots = np.arange(100 * BLOCK_ROWS_MIN)
+    for position in range(100):
+        column.put_all(slots[position::100], lift([-1] * BLOCK_ROWS_MIN), position + 1)
+    assert calls_to(Block.find, column.gather, slots, 0) == 1
+    assert column.gather(slots, 0).values() == slots.tolist()
