@@ -84,8 +84,10 @@ MEDIUM: Final = Grade(3)
 
 
 def level_of(stored: object) -> int:
-    """Return a stored level, or medium for anything else that plain MemQL may have written."""
-    return stored if type(stored) is int and 1 <= stored <= 5 else int(MEDIUM)
+    """Return a stored level, or medium for anything else that plain MemQL may have written. As there, 4.0 is 4."""
+    if isinstance(stored, (int, float)) and not isinstance(stored, bool) and stored in (1, 2, 3, 4, 5):
+        return int(stored)
+    return int(MEDIUM)
 
 
 class Source(Choice):

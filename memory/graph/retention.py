@@ -18,7 +18,7 @@ from memoradb.storage.history.setbacks import READING_US, recorded
 
 from ..model.conversation import is_message, role_of
 from ..operation_result import OperationResult
-from ..schema import MEDIUM
+from ..schema import level_of
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -157,7 +157,7 @@ def _is_due(rules: list[Rule], message: Mapping[str, Any], now_ns: int) -> bool:
     at = message.get("at")
     if not isinstance(at, DateTime) or any(map(message.get, ("pinned", "locked", "held"))):
         return False
-    importance = int(stored) if isinstance(stored := message.get("importance"), int) else int(MEDIUM)
+    importance = level_of(message.get("importance"))
     days = days_for(rules, Profile(message.get("space") or "", MESSAGE, importance))
     return days is not None and at.utc_ns() + days * DAY_NS < now_ns
 

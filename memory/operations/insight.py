@@ -14,6 +14,7 @@ from memoradb.core.temporal import Date, DateTime, at_instant
 from ..call import Call
 from ..fields import Choice
 from ..model.status import has_lapsed
+from ..model.stored_values import as_fields_of
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
@@ -99,10 +100,10 @@ def statistics(
     types: Counter[str] = Counter()
     statuses: Counter[str] = Counter()
     for labels, status, _, count, is_lapsed in rows:
-        statuses["ended" if is_lapsed else status] += count
+        statuses["ended" if is_lapsed else str(status)] += count
         if status in CURRENT and not is_lapsed:
             types.update({label.lower(): count for label in labels if label != "Memory"})
-    spaces = {row[2] for row in rows if row[2] is not None}
+    spaces = {row[2] for row in rows if isinstance(row[2], str)}
     sessions, entities, concepts = (
         call.rows(_COUNT.format(label, own, _NAME.format(key) if spaces else "n"))[0][0]
         for label, (own, key) in _NAMED.items()
@@ -116,8 +117,7 @@ def statistics(
         entities=entities,
         concepts=concepts,
         spaces=sorted(spaces),
-        oldest=oldest,
-        newest=newest,
+        **as_fields_of(Statistics, {"oldest": oldest, "newest": newest}),
     )
     conditions = read_conditions(call, StatisticsFilters, filters)
     if conditions or by:

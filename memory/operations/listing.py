@@ -15,6 +15,7 @@ from ..call import Call
 from ..fields import Choice
 from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading, own_text
 from ..model.status import has_lapsed, status_of
+from ..model.stored_values import as_fields_of
 from ..operation import Limit, Skip, StaleMark, operation
 from ..operation_result import OperationResult
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Status
@@ -186,13 +187,15 @@ def listed(call: Call, row: Any) -> Listed:
     """Convert the columns of ``LISTED``."""
     *columns, key, sources, session = row
     pairs = zip(Listed.__struct_fields__, columns, strict=False)  # `stale` is set when the operation ends
-    values = {name: value for name, value in pairs if value is not None}
-    values["status"] = status_of(call, values["status"])  # its column has the node's id
+    stored = dict(pairs)
+    stored["id"] = str(stored["id"])  # plain MemQL may have stored any type
+    stored["status"] = status_of(call, stored["status"])  # its column has the node's id
+    values = as_fields_of(Listed, stored)
     values["heading"] = listed_heading(values.get("content"), session, key, values.get("heading"), sources)
     text = values.pop("content", "")
     end = len(text) - len(own_text(text, values["heading"])) + EXCERPT
     values["is_cut"] = len(text) > end or len(text) == _FETCHED
-    return Listed(str(values.pop("id")), text[:end], **values)  # plain MemQL may have stored any type
+    return Listed(content=text[:end], **values)
 
 
 def with_values(call: Call, text: str, parameters: dict[str, Any]) -> str:

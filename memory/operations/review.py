@@ -102,7 +102,7 @@ RETURN m.id, collect(left(old.content, 200))"""
 _PROMOTED: Final = f"""\
 {_EACH} WHERE m.status = 'pending'
 WITH m, COLLECT {{ UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) RETURN old.source }} AS before
-WHERE m.pinned OR any(source IN before WHERE source <> m.source) RETURN m.id, m.pinned, m.source, before[0]"""
+WHERE m.pinned = true OR any(source IN before WHERE source <> m.source) RETURN m.id, m.pinned, m.source, before[0]"""
 _KEEP_EARLIER: Final = "MATCH (m:Memory {id: $id}) SET m.reviewed_earlier = true RETURN id(m)"
 _KEEP_CHANGED: Final = """\
 MATCH (m:Memory {reviewed: false}) WHERE id(m) <= $node AND m.status = 'active' REMOVE m.reviewed"""

@@ -25,6 +25,7 @@ from ..model.headings import heading_of, is_note
 from ..model.reach import REACH, applies, name_under_this_home, reach_at
 from ..model.statements import last_statements, repetitions_stamp
 from ..model.status import has_status
+from ..model.stored_values import as_fields_of
 from ..outputs import Found, Quote
 from ..provenance.derivation import known_slots, read
 from ..selecting.corpus import Passage
@@ -37,7 +38,7 @@ _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from", LATER_
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
 """The columns that ``places_of`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
-MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES} RETURN {HIT}"""
+MATCH (m:Memory) WHERE m.pinned = true AND {{current}} AND {IN_SPACES} RETURN {HIT}"""
 
 
 def load_pinned_memories(call: Call, spaces: list[str], names: set[Hashable] | None) -> list[Found]:
@@ -129,19 +130,18 @@ def _read_stored_fields(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple
     for hit, row in zip(checked(hits), rows, strict=True):
         values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
-        values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
+        values["at"] = last_stated(hit.slot, values["at"])
         values[LATER_DELETED] = _format_day_unless_renewed(
             values[LATER_DELETED], (values["at"], values.pop("checked_at")), call.zone
         )
-        values["status"] = values["status"] or "active"
-        values["trust"] = values["trust"] or 3
-        values["metadata"] = fields_of(values["metadata"])
-        values["refers_to"] = referred(values["refers_to"])
+        metadata = fields_of(values.pop("metadata"))
+        refers_to = referred(values.pop("refers_to"))
         values["session"] = view.item(Element.NODE, hit.session, "id") if hit.session >= 0 else None
-        for name in ("space", "cues"):
-            if not isinstance(values[name], str):
-                values[name] = None
-        yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
+        found = Found(
+            "", "", 0.0, 0.0, "", {}, "", metadata=metadata, refers_to=refers_to, **as_fields_of(Found, values)
+        )
+        found.at = found.at and local(found.at, call.zone)
+        yield (hit.slot, hit.session), found
 
 
 def _format_day_unless_renewed(time: object, renewals: Iterable[object], zone: str | None) -> str | None:

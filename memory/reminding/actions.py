@@ -50,8 +50,8 @@ _IS_APPROVED: Final = "(m.distilled IS NULL OR m.learned OR m.source = 'human_cu
 
 _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
-WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
-RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues,
+WITH m ORDER BY coalesce(m.pinned = true, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
+RETURN coalesce(m.pinned = true, false) OR m:Preference, m:Decision, m.cues,
   CASE WHEN m.learned OR m.cited_prompt OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }}
     THEN m.id END,
   m.content, {hit}"""

@@ -11,6 +11,7 @@ from ..graph import metadata
 from ..local_time import local
 from ..model.fields import Use, named
 from ..model.status import status_of
+from ..model.stored_values import as_fields_of
 from ..model.withdrawals import REPEATS
 from ..outputs import Remembered
 
@@ -26,11 +27,12 @@ RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subse
 def load_remembered(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
     for node, *own, labels, session, about, repeats in call.rows(text, **parameters):
-        values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
-        values["status"] = status_of(call, node)
-        values["metadata"] = metadata.fields_of(values.get("metadata"))
+        stored = dict(zip(_OWN, own, strict=True))
+        fields = metadata.fields_of(stored.pop("metadata"))
+        stored |= {"status": status_of(call, node), "repeats": repeats, "about": about}
+        stored["session"] = session[0] if session else None
+        values = as_fields_of(Remembered, stored)
         if "at" in values:
             values["at"] = local(values["at"], call.zone)
-        values["repeats"] = repeats
         type = labels[0].lower() if labels else "observation"
-        yield Remembered(**values, type=type, session=session[0] if session else None, about=about)
+        yield Remembered(**values, type=type, metadata=fields)

@@ -20,6 +20,7 @@ from memoradb.core.values import Element
 from ..embed.choice import questions_of
 from ..model.access import Audience
 from ..model.status import status_at
+from ..model.stored_values import as_fields_of
 from ..operation import StaleMark
 from ..operation_result import OperationResult
 from ..schema import CURRENT
@@ -134,8 +135,8 @@ def _shown(
             if status_at(call, slot) not in CURRENT:
                 continue
             why = _why(within, passage.text, weights) if weights else ""
-            source, trust = (item(Element.NODE, slot, key) for key in ("source", "trust"))
-            found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, source, trust)
+            origin = as_fields_of(Similar, {key: item(Element.NODE, slot, key) for key in ("source", "trust")})
+            found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, **origin)
     return list(found.values())
 
 

@@ -53,5 +53,6 @@ def levels(column: Column) -> IntArray:
     if isinstance(column, TypedColumn) and column.kind is Kind.INTEGER and column.mask is None:
         found = column.data
     else:
-        found = np.array([value if type(value) is int else 0 for value in column.values()])
-    return np.where((found >= 1) & (found <= 5), found, int(MEDIUM))
+        found = np.array([value if type(value) in (int, float) else 0 for value in column.values()])
+    is_level = (found >= 1) & (found <= 5) & (found == np.floor(found))
+    return np.where(is_level, found, int(MEDIUM)).astype(np.int64)

@@ -37,6 +37,7 @@ EDITS = (
     "MATCH (m:Memory {content: 'Zebra bare'}) REMOVE m.at, m.importance, m.confidence, m.source, m.trust",
     "MATCH (m:Memory {content: 'Zebra foreign'}) SET m.importance = 0, m.confidence = 9",
     "MATCH (m:Memory {content: 'Zebra unmarked'}) REMOVE m.status",
+    "MATCH (m:Memory {content: 'Zebra elsewhere'}) SET m.importance = 4.0, m.confidence = 1.5",
     "MATCH (m:Memory {content: 'Zebra archived'}) SET m.status = 'archived'",
     "MATCH (m:Memory {content: 'Zebra greek'}) SET m.client = 'editor'",
 )
@@ -59,7 +60,7 @@ EXPECTED: dict[str, list[tuple[Any, set[str]]]] = {
     "space": [("ada", {"elsewhere"}), ("", ALL - {"elsewhere"})],
     "spaces": [(["ada"], {"elsewhere"}), ([], set())],
     "project": [("shop", {"capitals", "elsewhere"}), ("", ALL - {"capitals", "elsewhere", "greek"})],
-    "importance": [(1, ALL), (3, ALL - {"sharp"}), (4, {"accent"})],
+    "importance": [(1, ALL), (3, ALL - {"sharp"}), (4, {"accent", "elsewhere"})],
     "confidence": [(2, ALL - {"plain"}), (5, {"capitals"})],
     "statuses": [(["active"], ALL), (["ended", "archived"], NOT_CURRENT), ([], ALL)],
     "metadata": [
