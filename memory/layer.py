@@ -26,7 +26,7 @@ from .model.cues import make_cue_index
 from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Operations, Parameter
-from .response import Response
+from .response import Response, Shortfall
 from .result_columns import table_of
 from .schema import RESTS_ON
 from .state import State
@@ -196,15 +196,17 @@ def _tell_of_missing(
     call: Call, operation: Operation[Any, Any], inputs: dict[str, Any], response: Response[Any]
 ) -> None:
     """Tell a model that a list goes on beyond its limit. Unless the operation has counted the rest, it runs again."""
-    missing = response.missing
+    shortfall = response.shortfall
     count = len(response.result)
     limit = inputs.get("limit")
-    if missing is None and limit and count >= limit:
-        missing = len(operation.respond(call.fresh(), {**inputs, "limit": count + COUNTED_MAX}).result) - count
-    if missing:
-        about = "at least" if response.missing is None and missing >= COUNTED_MAX else "about"
-        advice = "Call again with `next_skip` as `skip`, and a higher `limit`."
-        description = f"Incomplete: {about} {missing} more results are left out. {advice}"
+    if shortfall is None and limit and count >= limit:
+        rest = len(operation.respond(call.fresh(), {**inputs, "limit": count + COUNTED_MAX}).result) - count
+        shortfall = Shortfall(missing=rest, limit=rest)
+    if shortfall and shortfall.missing:
+        about = "at least" if response.shortfall is None and shortfall.missing >= COUNTED_MAX else "about"
+        results = "result is" if shortfall.missing == 1 else "results are"
+        advice = f"Call again with `skip` {inputs.get('skip', 0) + count} and `limit` {shortfall.limit}."
+        description = f"Incomplete: {about} {shortfall.missing} more {results} left out. {advice}"
         call.context.notify(NotificationKind.MORE_RESULTS, description)
 
 

@@ -28,6 +28,15 @@ class Quote(OperationResult, msgspec.Struct):
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
 
 
+class LaterQuote(OperationResult, msgspec.Struct):
+    """Later words."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "An excerpt."]
+    at: Annotated[DateTime | None, "When it was said."] = None
+    trust: Annotated[int, "From 1 to 5."] = 3
+
+
 class SectionItem(OperationResult, msgspec.Struct):
     """A memory in a section of a note."""
 
@@ -93,6 +102,7 @@ class Found(OperationResult, msgspec.Struct):
     later_deleted: Annotated[
         str | None, "The day of later words that may have updated it, and that a rule of retention has deleted."
     ] = None
+    later_words: Annotated[list[LaterQuote] | None, "For a model, what was said later and perhaps changes it."] = None
 
 
 class Context(OperationResult, msgspec.Struct):

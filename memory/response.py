@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Generic, Protocol, TypeVar
+from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -38,6 +38,18 @@ class Given(Struct, frozen=True):
         )
 
 
+class Shortfall(NamedTuple):
+    """The good results that lie beyond the limit of a list."""
+
+    missing: int
+    """About how many they are."""
+    limit: int
+    """The limit with which the next page has them."""
+
+
+NO_SHORTFALL: Final = Shortfall(0, 0)
+
+
 class Response(Struct, Generic[R], frozen=True):
     """An operation's result, and what the layer must know beside it. Only ``result`` reaches the caller.
 
@@ -47,8 +59,8 @@ class Response(Struct, Generic[R], frozen=True):
     result: R
     given: Given | None = None
     """None keeps the call out of the query log."""
-    missing: int | None = None
-    """About how many equally good results lie beyond the limit of a list. None if they were not counted."""
+    shortfall: Shortfall | None = None
+    """None if the results beyond the limit were not counted."""
 
     def with_quotes(self, quotes: Iterable[tuple[str, str]]) -> Response[R]:
         """Also record the ids and texts that were attached to the given memories, such as their corrections."""

@@ -200,8 +200,6 @@ CAPTURED: Final = "captured"
 """The concept of captured messages, and the prefix of their sessions."""
 KNOWN_FIT, CLEAR_FIT = 0.3, 0.55
 """The ``fit`` from which a store perhaps knows something about a question, and from which it clearly does."""
-PERHAPS_LATER: Final = "later words, perhaps on the subject of a result above"
-"""The ``why`` of a result that is given to a model although it does not match the question."""
 VECTOR_INDEX: Final = "memory_embedding"
 STALE_VECTORS: Final = {"embedder": None, "next_embedder": None}
 """Set along with a new text, so that an embedder that starts later knows to embed it."""

@@ -28,7 +28,9 @@ CASES_A_REPOSITORY: Final = 10
 """Few enough for the briefing to have every old statement."""
 _DAYS_AND_IDS: Final = re.compile(r"\b0[0-9a-z]{15}\b|\b\d{4}-\d\d-\d\d\b")
 _RECALL: Final = """\
-CALL memory.recall($prompt) YIELD content, in_reply_to, reply RETURN content, in_reply_to.content, reply.content"""
+CALL memory.recall($prompt) YIELD content, in_reply_to, reply, later_words
+UNWIND [content, in_reply_to.content, reply.content] + [one IN coalesce(later_words, []) | one.content] AS text
+RETURN text"""
 
 Chat = Sequence[str]
 """The messages of the user and the assistant in turns."""

@@ -125,7 +125,9 @@ def context(
     *,
     words: Annotated[int, "Maximum length of the text in words.", Range(0)] = 500,
     min_fit: Annotated[
-        float | None, "Give no matches below this `fit`: 0.25, unless the task names a speaker.", Range(0, 1)
+        float | None,
+        "Give no matches below this `fit`: 0.25, unless words alone reach that or the task names a speaker.",
+        Range(0, 1),
     ] = None,
     current_project: Current = None,
     branch: _Branch = None,

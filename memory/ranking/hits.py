@@ -26,7 +26,7 @@ from ..model.reach import REACH, applies, name_under_this_home, reach_at
 from ..model.statements import last_statements, repetitions_stamp
 from ..model.status import has_status
 from ..model.stored_values import as_fields_of
-from ..outputs import Found, Quote
+from ..outputs import Found, LaterQuote, Quote
 from ..provenance.derivation import known_slots, read
 from ..selecting.corpus import Passage
 from ..selecting.gate import Gate
@@ -104,6 +104,9 @@ def load_results(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             reply=hit.reply and _make_quote(hit.reply),
             follow_up=hit.follow_up and _make_quote(hit.follow_up),
         )
+        if hit.later_words:
+            later = load_results(call, fit, list(hit.later_words))
+            result.later_words = [LaterQuote(one.id, one.content, one.at, one.trust) for one in later]
         if hit.times > 1:
             result.times = hit.times
             result.days = list(hit.days)

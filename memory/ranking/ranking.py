@@ -115,6 +115,10 @@ class Ranking:
     """Ranks the passages of a space for one question. With ``cites``, distilled facts lead to their messages."""
 
     cites = False
+    meaning_lowers_matches = True
+    """Whether the ``match`` of a hit falls if it is far in meaning. The ``fit`` of a search always does."""
+    best_match = 0.0
+    """The highest ``match`` of any allowed passage so far."""
     meaning: Meaning | None = None
     _citations: Citations | None = None
     _nearness: Nearness | None = None
@@ -339,7 +343,8 @@ class Ranking:
         search.hits = best_memories(self._corpus, k, self._latest)
         search.rows = [words.rows.item(hit.place) for hit in search.hits]
         search.lacks_words = any(held.item(hit.place) < 1 for hit in search.hits[:1] for held in words.holds.values())
-        search.fit = max(search.fit, largest(self._latest.matches))
+        search.fit = max(search.fit, self._latest.fit)
+        self.best_match = max(self.best_match, largest(self._latest.matches))
 
     def _make_mask(self, *rows: IntArray | list[int]) -> BoolArray:
         """Return a mask over the index of the rows in some arrays."""
@@ -403,8 +408,11 @@ class Ranking:
             parts["meaning"][allowed] = self.meaning.scores(rows.compress(allowed))
         parts |= self._links.parts(rows, holds)
 
-        matches = self._compute_matches(rows, holds, further, parts) * allowed
-        scores = Scores(words, parts, WEIGHTS, allowed, constant["session"], matches)
+        matches = self._compute_matches(rows, holds, further, parts, self._nearness) * allowed
+        fit = largest(matches)
+        if self._nearness and not self.meaning_lowers_matches:
+            matches = np.maximum(matches, self._compute_matches(rows, holds, further, parts, None) * allowed)
+        scores = Scores(words, parts, WEIGHTS, allowed, constant["session"], matches, fit)
         if asked.dates or self.meaning:
             self._weigh_by_coverage(scores, holds, further)
         elif self._turns:  # a captured message is no result for being next to a match
@@ -450,7 +458,12 @@ class Ranking:
         return rarity if asked.is_about_date else rarity | dict.fromkeys(asked.date_terms & rarity.keys(), 0.0)
 
     def _compute_matches(
-        self, rows: IntArray, holds: dict[str, FloatArray], further: Any, parts: dict[str, Any]
+        self,
+        rows: IntArray,
+        holds: dict[str, FloatArray],
+        further: Any,
+        parts: dict[str, Any],
+        nearness: Nearness | None,
     ) -> FloatArray:
         """Return the ``fit`` of each passage alone. ``further`` sums the rarities of the other words in it."""
         if self.asked.is_about_date:
@@ -462,8 +475,8 @@ class Ranking:
         if "exact" in parts:  # another spelling may have no term
             shares = np.maximum(shares, parts["exact"])
         matches = self._clues.fits(shares)
-        if self._nearness:
-            matches = self._nearness.joined(matches, parts["meaning"], self._clues.is_vague)
+        if nearness:
+            matches = nearness.joined(matches, parts["meaning"], self._clues.is_vague)
         if self.asked.dates:
             is_of_other_day = self.calendar.name_days(rows) & (parts["date"] < WITHIN)
             matches = np.where(is_of_other_day, np.minimum(matches, OTHER_DAY_FIT), matches)

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.pieces import checked
@@ -68,6 +69,8 @@ class Pipeline(Struct, frozen=True, kw_only=True):
     """What a listed memory must pass beside admission."""
     gives_history: bool = True
     """Whether a message is given that only states what has been replaced since."""
+    meaning_lowers_matches: bool = True
+    """Whether the ``match`` of a hit falls if it is far in meaning."""
 
 
 class Recalled(Struct, frozen=True):
@@ -81,6 +84,8 @@ class Recalled(Struct, frozen=True):
     """Counts the good matches that a reader of some of the hits lacks. Only a search for a model has it."""
     add_reasons: Callable[[list[Hit]], list[Hit]] = list
     """Completes the ``why`` of some of the hits. That takes time, so it waits until the caller has chosen them."""
+    best_match: float = 0.0
+    """The highest ``match`` of any ranked passage. It exceeds ``fit`` only if meaning does not lower matches."""
 
 
 def run_search(call: Call, request: SearchRequest, pipeline: Pipeline, lap: Lap | None = None) -> Recalled:
@@ -105,10 +110,8 @@ def run_search(call: Call, request: SearchRequest, pipeline: Pipeline, lap: Lap 
     if not (search.corpus.index.size or search.corrector.has_changes):
         return Recalled(0.0, [])
     matches = _run_stages(search, pipeline.after_ranking, search.rank_memories())
-    missing = None
-    if search.is_for_model:
-        missing = search.ranking.missing(matches.pool, search.admission.wanted, search.ranked_count)
-    return Recalled(matches.fit, matches.hits, missing, search.ranking.explained)
+    missing = search.judge(matches.pool) if search.is_for_model else None
+    return Recalled(matches.fit, matches.hits, missing, search.ranking.explained, search.ranking.best_match)
 
 
 def _run_stages(search: Search, stages: Sequence[Stage], matches: Matches) -> Matches:
@@ -179,6 +182,7 @@ class Search:
         question = self.question
         ranking = Ranking(self.call, self.corpus, question, lap=self._lap, projects=self.projects, turns=self.turns)
         ranking.cites = "distilled" in self.corpus.view.property_keys()
+        ranking.meaning_lowers_matches = self._pipeline.meaning_lowers_matches
         if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
             say_only_words(self.call, question)
         return ranking
@@ -221,6 +225,12 @@ class Search:
                 hits.append(Hit(corpus.version.slots.item(row), session, passage, why=LISTED, has_lapsed=has_lapsed))
         self._wanted_slots.update([hit.slot for hit in hits])
         return Matches(fit=1.0, hits=hits, pool=hits), len(all_rows) - len(rows)
+
+    def judge(self, pool: list[Hit]) -> Missing:
+        """Return what tells the good matches among the ranked hits. What was said between tool calls is none."""
+        if turns := self.turns:
+            pool = [replace(hit, is_own_match=False) if turns.is_narration(hit.slot) else hit for hit in pool]
+        return self.ranking.missing(pool, self.admission.wanted, self.ranked_count)
 
     # --- admission
 

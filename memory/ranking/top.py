@@ -19,6 +19,9 @@ from memoradb.storage.text.scoring import highest
 from ..selecting.corpus import Corpus, Passage
 from ..text.patterns import STANDING_TERMS, is_standing, names_time
 
+LEADING_HITS: Final = 3
+"""The results of a model's recall that come with their whole turns, and with later words."""
+
 _FROM_TEXT: Final = {"time": names_time, "standing": is_standing}
 """The components that need a passage's text."""
 
@@ -48,6 +51,8 @@ class Scores(Struct):
     sessions: IntArray
     matches: FloatArray
     """The ``fit`` of each row alone, or 0 if it is not allowed."""
+    fit: float
+    """The ``fit`` of all allowed rows."""
 
 
 class Hit(Struct, frozen=True):
@@ -73,6 +78,8 @@ class Hit(Struct, frozen=True):
     reply: Passage | None = None
     follow_up: Passage | None = None
     """The rest of its turn in a dialogue; see ``turns``."""
+    later_words: tuple[Hit, ...] = ()
+    """Excerpts of what the user said later, perhaps on its subject; see ``threads.later_words``."""
     times: int = 1
     days: Sequence[str] = ()
     """How often its text was said, and on which days if that was more than once; see ``equal_texts``."""
@@ -87,6 +94,10 @@ class Hit(Struct, frozen=True):
     place: int = -1
     shown: int = -1
     """The positions in the ``Scores`` of its best and of its shown passage, until it is explained."""
+
+    def passages(self) -> list[Passage]:
+        """Return its own passage, and those of its turn."""
+        return list(filter(None, (self.passage, self.in_reply_to, self.reply, self.follow_up)))
 
 
 def upper_bounds(corpus: Corpus, part: str) -> BoolArray:

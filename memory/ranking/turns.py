@@ -24,12 +24,14 @@ from memoradb.storage.text.corpus import Postings
 
 from ..model.conversation import DIALOGUES, Kind, Part
 from ..model.restrictions import have
+from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus, Passage
 from ..selecting.filters import Filter, passing
 from ..selecting.turns import captured_chats
 from ..text.everyday import FILLER_TERMS
-from ..text.patterns import objects
-from .top import Hit
+from ..text.patterns import objects, opens_with_objection
+from .missing import NEAR_BEST
+from .top import LEADING_HITS, Hit
 
 ANSWER, PROMPT, NARRATION = 0.3, 0.55, 1.2
 """The ``captured`` component of each kind of message."""
@@ -74,6 +76,10 @@ class CodingTurns:
     def are_narration(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that the assistant said before the end of its turn."""
         return self._parts.take(rows) == _NOT_FINAL
+
+    def is_narration(self, slot: int) -> bool:
+        """Return whether the assistant said a message before the end of its turn."""
+        return self._part(slot) == _NOT_FINAL
 
     def component(self, rows: IntArray) -> FloatArray:
         """Return the ``captured`` component."""
@@ -150,6 +156,39 @@ def with_quotes(corpus: Corpus, hits: list[Hit], terms: Sequence[Postings], quot
             reply = texts.passage(turn.reply)
             quoted.append(replace(hit, reply=reply, follow_up=reply and texts.beginning(turn.follow_up)))
     return quoted
+
+
+def with_needed_quotes(hits: list[Hit], pool: Sequence[Hit]) -> list[Hit]:
+    """Leave out the replies and follow-ups that neither object nor match, except with the leading hits.
+
+    ``pool`` has all that matched. An objection keeps the reply that it refuses, or it would seem to refuse the hit.
+    """
+    shown = {(hit.passage.id, hit.passage.text) for hit in hits}
+    matching = {hit.passage.id: hit for hit in pool if hit.is_own_match and hit.match >= KNOWN_FIT}
+
+    def if_matching(quote: Passage | None, least_of_excerpt: float) -> Passage | None:
+        found = quote and matching.get(quote.id)
+        if not found or (found.passage.id, found.passage.text) in shown:
+            return None
+        return None if found.passage.offsets and found.match < least_of_excerpt else found.passage
+
+    kept: list[Hit] = []
+    for place, hit in enumerate(hits):
+        if hit.reply is None or _is_objection(hit.follow_up):
+            kept.append(hit)
+        elif place < LEADING_HITS:
+            is_repeated = hit.follow_up is not None and (hit.follow_up.id, hit.follow_up.text) in shown
+            kept.append(replace(hit, follow_up=None) if is_repeated else hit)
+        else:
+            # A long reply has the words of what it answers somewhere, so it must match clearly better than that.
+            better = max(CLEAR_FIT, hit.match / NEAR_BEST)
+            reply = hit.reply if _is_objection(hit.reply) else if_matching(hit.reply, better)
+            kept.append(replace(hit, reply=reply, follow_up=if_matching(hit.follow_up, CLEAR_FIT)))
+    return kept
+
+
+def _is_objection(quote: Passage | None) -> bool:
+    return quote is not None and not any(quote.offsets[:1]) and opens_with_objection(quote.text)
 
 
 class _Turn(NamedTuple):

@@ -90,7 +90,7 @@ def context_of(call: Call, request: ContextRequest) -> Response[Context]:
     recalled, found = _search(call, request)
     lacking = Branch(call, request.current_project, request.branch).reasons(found)
     matches = [memory for memory in found if memory.id not in lacking]
-    if request.fit_min is None and matches and not _is_fair(matches[0]):
+    if request.fit_min is None and matches and not _are_fair(matches, recalled.best_match):
         matches = []
     here = _find_projects(call, request)
     matched = {memory.id: memory for memory in matches}
@@ -428,9 +428,13 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
 )
 
 
-def _is_fair(best: Found) -> bool:
-    """Return whether a best match is worth giving. A question about a speaker may share few words with its answer."""
-    return best.fit >= _FIT_MIN or bool(best.parts.get("speaker") and best.parts.get("text"))
+def _are_fair(matches: Sequence[Found], best_match: float) -> bool:
+    """Return whether some matches are worth giving. A question about a speaker may share few words with its answer."""
+    best = matches[0]
+    # Meaning may have moved the best match by words to any place.
+    candidates = matches if "meaning" in best.parts else [best]
+    has_speaker = any(match.parts.get("speaker") and match.parts.get("text") for match in candidates)
+    return max(best.fit, round(best_match, 3)) >= _FIT_MIN or has_speaker
 
 
 def _shorten_message(line: Line) -> Line:

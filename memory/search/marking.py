@@ -11,7 +11,7 @@ from msgspec.structs import asdict, force_setattr
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Correction, Corrector, slot_of
 from ..model.changed import may_need_corrections
-from ..outputs import Found, Quote, SectionItem
+from ..outputs import Found, LaterQuote, Quote, SectionItem
 from ..provenance.stale_index import StaleIndex
 from ..writing.footnotes import STALE, changed_text, line_of, with_corrections
 
@@ -61,7 +61,7 @@ def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] |
     view = call.unguarded.context.view
     memories = list(_find_quoting(results))
     for found in [memory for memory in memories if isinstance(memory, Found)]:
-        memories += _find_quoting([found.section, *(getattr(found, name) for name in _TURN)])
+        memories += _find_quoting([found.section, found.later_words, *(getattr(found, name) for name in _TURN)])
     if not (stale := [memory for memory in memories if slot_of(view, memory.id) in index]):
         return []
     corrector = Corrector(call, metadata=metadata)
@@ -84,12 +84,15 @@ def mark_stale(call: Call, results: Sequence[Any], metadata: Mapping[str, Any] |
 
 def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> None:
     """Put the corrections of a result, and of all that it quotes, into its ``successor``."""
-    quotes: list[Found | Quote | SectionItem] = [memory]
+    quotes: list[Found | Quote | LaterQuote | SectionItem] = [memory]
     for name in _TURN:
         if quote := getattr(memory, name):
             quotes.append(quote)
             if not is_person and corrector.stays_out(quote.id, quote.content):
                 setattr(memory, name, None)
+    if later_words := memory.later_words:
+        memory.later_words = [quote for quote in later_words if not corrector.stays_out(quote.id, quote.content)]
+        quotes += memory.later_words
     if section := memory.section:
         section.items = [item for item in section.items if not corrector.check(item.id, item.content).is_denied]
         quotes += section.items

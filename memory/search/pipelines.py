@@ -21,11 +21,12 @@ from ..ranking.days import DATE_ONLY_FIT, only_date, with_dated
 from ..ranking.equal_texts import EqualTexts
 from ..ranking.later import BEYOND, corrected_first, later_first
 from ..ranking.listing import are_messages
+from ..ranking.missing import STANDARD_HITS
 from ..ranking.ranking import Ranking
 from ..ranking.searching import Matches, Pipeline, Search, Stage
-from ..ranking.small_talk import facts_first
+from ..ranking.small_talk import BLOCK, facts_first
 from ..ranking.top import Hit
-from ..ranking.turns import coding_turns, with_quotes
+from ..ranking.turns import coding_turns, with_needed_quotes, with_quotes
 from ..schema import KNOWN_FIT
 from ..selecting.filters import Filter
 from ..threads.later_words import with_later_words
@@ -49,6 +50,16 @@ def _lower_small_talk(search: Search, matches: Matches) -> Matches:
     """Move short chat messages that say little behind the other hits."""
     hits = facts_first(search.corpus, matches.hits, search.ranking.asked.wants_replies)
     return replace(matches, hits=hits, pool=hits)
+
+
+def _put_good_matches_next(search: Search, matches: Matches) -> Matches:
+    """Move the good matches that the first page lacks right behind it."""
+    first, further = matches.hits[:STANDARD_HITS], matches.hits[STANDARD_HITS:BLOCK]
+    if not further:
+        return matches
+    good = {hit.slot for hit in search.judge(matches.pool).find_beyond(STANDARD_HITS)}
+    further.sort(key=lambda hit: hit.slot not in good)
+    return replace(matches, hits=[*first, *further, *matches.hits[BLOCK:]])
 
 
 def _gather_ranked_turns(search: Search, matches: Matches) -> Matches:
@@ -118,7 +129,7 @@ def _put_corrections_first(search: Search, matches: Matches) -> Matches:
 
 
 def _add_later_words(search: Search, matches: Matches) -> Matches:
-    """Add what the user said later on the subject of the leading hits."""
+    """Attach to the leading hits what the user said later on their subject."""
     hits = with_later_words(
         search.call,
         search.corpus,
@@ -149,6 +160,11 @@ def _quote_turns(search: Search, matches: Matches) -> Matches:
     """Attach the rest of its turn to each message of a dialogue."""
     terms = () if search.request.question is None else search.ranking.terms
     return replace(matches, hits=with_quotes(search.corpus, matches.hits, terms, search.admission.quotable))
+
+
+def _keep_needed_quotes(search: Search, matches: Matches) -> Matches:
+    """Leave out the replies and follow-ups of all but the leading hits, unless they object or match."""
+    return replace(matches, hits=with_needed_quotes(matches.hits, matches.pool))
 
 
 # --- when a stage runs
@@ -209,17 +225,21 @@ FOR_RECALL: Final = Pipeline(
     after_ranking=(
         _EQUAL_TEXTS,
         _SMALL_TALK,
+        # A model that is told of missing matches must find them on the next page, and not among ninety weak ones.
+        Stage("good matches", _put_good_matches_next, when=_is_for_model),
         # A prompt matches a question best, but its reply has the answer.
         Stage("turns", _gather_ranked_turns),
         _DATE,
         _LATER_STATEMENTS,
         # A reader who stops at the first result must not stop at the old claim.
         Stage("corrections", _put_corrections_first),
-        # What the user said later may overrule a hit, in words that do not match the question.
-        Stage("later words", _add_later_words, when=_is_question_of_model),
         _CHANGES_ASKED_FOR,
         _LIMIT,
         _QUOTES,
+        # In chats of long messages, replies and follow-ups would be more than half of what a model reads.
+        Stage("needed quotes", _keep_needed_quotes, when=_is_question_of_model),
+        # What the user said later may overrule a hit, in words that do not match the question.
+        Stage("later words", _add_later_words, when=_is_question_of_model),
     ),
     listing_filters=_omit_narration,
     after_listing=(_CHANGES_IN_PERIOD, Stage("turns", _gather_listed_turns), _LIMIT, _QUOTES),
@@ -229,6 +249,7 @@ FOR_RECALL: Final = Pipeline(
 FOR_CONTEXT: Final = Pipeline(
     choose_audience=lambda call, request: Audience.SEARCH,  # a program passes the text on to a model
     gives_history=False,
+    meaning_lowers_matches=False,  # or turning a model on would remove what words have found
     after_ranking=(_EQUAL_TEXTS_OF_HALF, _SMALL_TALK, _DATE, _LATER_STATEMENTS, _CHANGES_ASKED_FOR, _LIMIT),
     listing_filters=_omit_messages,
     after_listing=(_CHANGES_IN_PERIOD, _LIMIT),

@@ -3,22 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
 from ..call import Call
 from ..model.lists import has_lists
-from ..outputs import Found, Quote
+from ..outputs import Found, LaterQuote, Quote
 from ..packing.sections import with_lists, with_sections
 from ..ranking.hits import load_results
 from ..ranking.listing import listed_types
+from ..ranking.missing import STANDARD_HITS
 from ..ranking.searching import Pipeline, Recalled, run_search
-from ..response import Given, Response
+from ..response import NO_SHORTFALL, Given, Response, Shortfall
 from ..selecting.request import SearchRequest
 from .opening import open_memory
 from .pipelines import FOR_RECALL, SINGLE_MEMORIES
-
-STANDARD_HITS: Final = 10
-"""The best results, which tell on every page of a recall how good a missing match must be."""
 
 
 def recall_memories(call: Call, request: SearchRequest) -> Response[list[Found]]:
@@ -31,8 +28,8 @@ def recall_memories(call: Call, request: SearchRequest) -> Response[list[Found]]
         quoted += with_sections(call, found, request.question, request.criteria)
     if has_lists(call.context.view):
         quoted += with_lists(call, found, is_opened=False)
-    missing = _count_missing(recalled) if len(found) == request.limit else 0
-    return Response(found, _record_given(found, quoted), missing)
+    given = _record_given(found, quoted)
+    return Response(found, given, _find_shortfall(recalled, given) if len(found) == request.limit else NO_SHORTFALL)
 
 
 def recall_by_id(call: Call, id: str, spaces: list[str] | None, skip: int) -> Response[list[Found]]:
@@ -41,7 +38,7 @@ def recall_by_id(call: Call, id: str, spaces: list[str] | None, skip: int) -> Re
     quoted = with_sections(call, found, question=None, criteria=None)
     if has_lists(call.context.view):
         quoted += with_lists(call, found, is_opened=True)
-    return Response(found, _record_given(found, quoted), missing=0)
+    return Response(found, _record_given(found, quoted), NO_SHORTFALL)
 
 
 def find_memories(call: Call, request: SearchRequest) -> list[Found]:
@@ -76,21 +73,26 @@ def _read_page(call: Call, request: SearchRequest, pipeline: Pipeline) -> tuple[
     return found, recalled
 
 
-def _count_missing(recalled: Recalled) -> int:
+def _find_shortfall(recalled: Recalled, given: Given) -> Shortfall:
     """Count the good matches that neither this page nor an earlier one quotes."""
     if recalled.missing is None:
-        return 0
-    quoted_ids: set[str] = set()
-    for hit in recalled.hits:
-        quoted_ids |= {quote.id for quote in (hit.passage, hit.in_reply_to, hit.reply, hit.follow_up) if quote}
-    return recalled.missing.count(quoted_ids, judged_by=STANDARD_HITS)
+        return NO_SHORTFALL
+    quoted_ids = {id for id, _ in given.texts} | {passage.id for hit in recalled.hits for passage in hit.passages()}
+    quoted_ids.update(later.passage.id for hit in recalled.hits for later in hit.later_words)
+    if not (count := recalled.missing.count(quoted_ids, STANDARD_HITS)):
+        return NO_SHORTFALL
+    # The other good matches directly follow the best hits, also those that were only quoted so far.
+    passed_ids = recalled.missing.best_ids(STANDARD_HITS) | {hit.passage.id for hit in recalled.hits}
+    limit = max(0, STANDARD_HITS - len(recalled.hits)) + recalled.missing.count(passed_ids, STANDARD_HITS)
+    return Shortfall(count, max(count, limit))
 
 
 def _record_given(found: list[Found], in_sections: Sequence[Found]) -> Given:
     """Return the results, and then each other memory that they quote."""
-    quotes: list[Found | Quote] = []
+    quotes: list[Found | Quote | LaterQuote] = []
     for memory in found:
         quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up))
+        quotes += memory.later_words or ()
     quotes += in_sections
     result_ids = {memory.id for memory in found}
     others = {quote.id: quote for quote in quotes if quote.id not in result_ids}

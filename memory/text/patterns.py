@@ -23,6 +23,9 @@ _STANDING: Final = re.compile(
     r"(?:always|never|whenever|from now on|every time|I(?:'d| would)? prefer|I (?:don't )?like)\b",
     re.IGNORECASE,
 )
+SHORT_ANSWER_MAX, _OPENING_CHARACTERS = 160, 60
+"""An answer of up to 160 characters may object anywhere, and a longer one at its start. Searching 160 of those too
+makes a recall on BEAM up to a tenth longer."""
 _OBJECTION: Final = re.compile(
     r"\b(?:no|nope|not|never|\w+n['\u2019]t|dont|stop|wrong|instead|undo|revert|nein|nicht|nie|kein\w*|non|pas|нет|не)\b"
     r"|^\W*(?:actually|rather|wait|make (?:it|that)|lieber|doch)\b|いいえ|いや|違|ない|ません|だめ|ダメ|不|别",
@@ -49,3 +52,8 @@ def is_standing(text: str) -> bool:
 def objects(text: str) -> bool:
     """Return whether a user's words may refuse or correct the reply before them."""
     return _OBJECTION.search(text) is not None
+
+
+def opens_with_objection(text: str) -> bool:
+    """Return whether a short message ``objects``, or the start of a long one, which mostly has a "not" somewhere."""
+    return objects(text if len(text) <= SHORT_ANSWER_MAX else text[:_OPENING_CHARACTERS])

@@ -30,8 +30,7 @@ from ..model.reach import Extent, Reach, names_of, reach_at
 from ..model.restrictions import have_former_texts
 from ..model.typed import PASTED, typed, without_context
 from ..ranking.meaning import Meaning, meaning_of
-from ..ranking.top import Hit
-from ..schema import PERHAPS_LATER
+from ..ranking.top import LEADING_HITS, Hit
 from ..selecting.corpus import Corpus, Passage
 from ..selecting.filters import Filter, have_lapsed, passing
 from ..selecting.messages import Messages
@@ -46,8 +45,6 @@ LINES: Final = (2, 1)
 """The most later turns for the best quoted turn, and for all others together."""
 TURNS_MAX, QUOTED_MAX = 4, 8
 """The most quoted turns that are compared, and the best memories among which they are sought."""
-LEADING_HITS: Final = 3
-"""The results of a recall that go before any later words."""
 WORDS_CHARACTERS, COMPARED_CHARACTERS = 160, 600
 """How much of the user's later words is quoted, and how much of each quoted message is compared."""
 CANDIDATES_MAX, READ_MAX = 24, 10
@@ -80,6 +77,8 @@ class Later(NamedTuple):
     """The part of what the user typed that is nearest to the quoted turn."""
     is_news: bool
     """Whether it is worded as a change or an event."""
+    follows: int
+    """The slot of the quoted prompt or stored memory that it resembles most."""
 
 
 class LaterWords:
@@ -159,9 +158,8 @@ class LaterWords:
         likeness[in_sitting] *= SITTING_WEIGHT
         said = {self._question, *map(self._typed, quoted.slots.tolist())}
         is_event = _is_event(self._typed(quoted.slots.item(0)))
-        return [
-            self._ranked(later, own, said, is_event) for own in (likeness[0], likeness[1:].max(axis=0, initial=0.0))
-        ]
+        groups = [slice(0, 1), slice(1, None)] if len(rows) > 1 else [slice(0, 1)]
+        return [self._ranked(later, quoted.slots[group], likeness[group], said, is_event) for group in groups]
 
     def _are_stored(self, later: Messages, is_soon: BoolArray) -> BoolArray:
         """Return which stored memories may follow each quoted turn.
@@ -177,8 +175,14 @@ class LaterWords:
         is_corrected = have_former_texts(self._corpus.view, later.slots)
         return is_stored & ~is_corrected & (~is_soon | is_news)
 
-    def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str], is_event: bool) -> list[Later]:
-        """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event."""
+    def _ranked(
+        self, prompts: Messages, quoted: IntArray, to_each: FloatArray, said: set[str], is_event: bool
+    ) -> list[Later]:
+        """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event.
+
+        ``to_each`` has their likeness to each of the ``quoted`` slots.
+        """
+        likeness = to_each.max(axis=0)
         ranked: list[tuple[float, Later]] = []
         for place in _best(likeness)[:READ_MAX].tolist():
             slot = prompts.slots.item(place)
@@ -189,7 +193,8 @@ class LaterWords:
             if any(is_informative(term) or term.isdigit() for term in self._terms(own)):
                 passage = Passage(self._text(slot, "id"), self._text(slot, "content"), [])
                 is_news = glance_at(own[:WORDS_CHARACTERS], "").is_news
-                later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news)
+                follows = quoted.item(to_each[:, place].argmax())
+                later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news, follows)
                 ranked.append((likeness.item(place) * (NEWS_WEIGHT if is_news else 1.0), later))
         return [later for _, later in sorted(ranked, key=lambda pair: -pair[0])]
 
@@ -349,20 +354,23 @@ def with_later_words(
     hits: list[Hit],
     repeated: Container[str],
 ) -> list[Hit]:
-    """Insert the later words on the leading hits of a recall after these. The place is the same for every page.
+    """Attach later words to the leading hits of a recall, unless the hits quote them anyway.
 
     A text that is ``repeated`` has a hit of its own, with its number.
     """
-    slots = np.array([hit.slot for hit in hits], np.int64)
-    prompts, leading = prompts_of(corpus, slots).tolist(), hits[:LEADING_HITS]
-    words = LaterWords(call, corpus, filters, projects, question, prompts[:LEADING_HITS])
-    added: dict[int, Hit] = {}
-    for hit, _, _ in words.chosen(lambda hit: hit.slot in prompts[:LEADING_HITS] or hit.passage.text in repeated):
-        passage = corpus.passage(corpus.rows_of(np.array([hit.slot]))[1].item(0)) or hit.passage
-        guess = replace(hit, passage=passage, why=PERHAPS_LATER)
-        ranked = hits[prompts.index(hit.slot)] if hit.slot in prompts else guess
-        added[ranked.slot] = replace(ranked, score=leading[-1].score)
-    return [*leading, *added.values(), *(hit for hit in hits[LEADING_HITS:] if hit.slot not in added)]
+    leading = [hit.slot for hit in hits[:LEADING_HITS]]
+    prompts = prompts_of(corpus, np.array(leading, np.int64)).tolist()
+    words = LaterWords(call, corpus, filters, projects, question, leading)
+    quoted = {(passage.id, passage.text) for hit in hits for passage in hit.passages()}
+    hits = list(hits)
+    # Words that are quoted further down keep their line. The next nearest ones would only be a worse guess.
+    for later in words.chosen(lambda hit: hit.slot in prompts or hit.passage.text in repeated):
+        id = later.hit.passage.id
+        if (id, later.hit.passage.text) not in quoted:
+            place = prompts.index(later.follows)
+            excerpt = replace(later.hit, passage=Passage(id, later.words, []))
+            hits[place] = replace(hits[place], later_words=(*hits[place].later_words, excerpt))
+    return hits
 
 
 def prompts_of(corpus: Corpus, slots: IntArray) -> IntArray:

@@ -34,7 +34,7 @@ from .arguments import as_meant
 from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .forms import unlisted_inputs
-from .replies import ROOM, first_part, model_value, shortened
+from .replies import ROOM, first_part, fits, fullest, model_value, shortened, without_replies
 
 NOTHING_FOUND: Final = (
     "Nothing was found. Try other words, or give no `question` to list what is remembered, or all of some `types`."
@@ -42,8 +42,9 @@ NOTHING_FOUND: Final = (
 NOTES_BYTES: Final = 2_000
 """The room for notifications in a reply of ``query``."""
 _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
-
 _MORE: Final = NotificationKind.MORE_RESULTS.value.code
+_FITTING_LIMIT: Final = "fitting_limit"
+"""The only key of what stands for a reply whose results are too long: how many of them fit."""
 
 T = TypeVar("T")
 
@@ -86,6 +87,11 @@ async def call(
     work = _operation(tool, arguments, place, conversation) if tool.operation else _query(arguments)
     await follow(session, place, "before")
     reply = await perform(session, work, tool.writes, origin, is_retry)
+    # Only the operation knows which results are good. With the limit that fits, it counts all that the reply lacks.
+    while limit := reply.pop(_FITTING_LIMIT, None):
+        work = _operation(tool, {**arguments, "limit": limit}, place, conversation)
+        reply = await perform(session, work, tool.writes, origin, is_retry)
+        reply.setdefault("next_skip", integer(arguments, SKIP) + limit)
     if tool.operation == "store":  # a project is followed only once it has memories
         await follow(session, place, "stored")
     return reply
@@ -184,11 +190,14 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
 
     def present(result: StatementResult) -> dict[str, Any]:
         rows = [dict(zip(result.columns, map(model_value, row), strict=True)) for row in result.rows()]
-        answer, remarks = operation.json(rows, result.summary.transaction), {}
-        if is_brief:
-            first = rows[0] if rows else {}
-            answer = brief(answer, first.get("here", ()))
-            remarks = {"fit": first["fit"]} if first.get("parts") else {}
+        first = rows[0] if rows else {}
+
+        def answer_of(rows: list[dict[str, Any]]) -> dict[str, Any]:
+            answer = operation.json(rows, result.summary.transaction)
+            return brief(answer, first.get("here", ())) if is_brief else answer
+
+        answer = answer_of(rows)
+        remarks = {"fit": first["fit"]} if is_brief and first.get("parts") else {}
         remarks |= note_of(result)
         if not is_paged:
             short, cut = shortened(answer, "")
@@ -197,10 +206,17 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
             return {**short, **_parts(None, cut), **remarks}
         found = answer[operation.rows][skipped:]
         places = outside_sections(found) if is_brief and operation is recall else range(len(found))
-        kept, cut = first_part([found[place] for place in places], operation.rows)
+        shown = [found[place] for place in places]
+        if operation is recall and not fits(shown):
+            bare = answer_of(list(map(without_replies, rows)))[operation.rows]
+            shown = fullest([bare[place] for place in places], shown)
+        kept, cut = first_part(shown, operation.rows)
         has_more = len(kept) < len(places)
         end = start + (places[len(kept)] if has_more else len(found))
         codes = {note.code for note in result.summary.notifications}
+        if has_more and (limit := tool.input_schema["properties"].get("limit")) and not given.get("id"):
+            if end - start < integer(arguments, "limit", limit["default"]):
+                return {_FITTING_LIMIT: end - start}
         if has_more:
             no_room = f"Incomplete: {len(places) - len(kept)} more results did not fit this reply; use `next_skip`."
             remarks["note"] = " ".join([no_room, *note_of(result).values()])

@@ -11,7 +11,6 @@ from typing import Any, Final
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.model.headings import own_text
 from memoradb.memory.ranking.why import CHANGED, LISTED
-from memoradb.memory.schema import PERHAPS_LATER
 from memoradb.memory.search.opening import EARLIER, LATER
 
 from .catalogue import LEARN, Tool
@@ -43,8 +42,8 @@ TOOLS: Final = (
         "touched: the user, people, decisions, past fixes. A result with a `project` is from another project. "
         "`trust` is from 1 to 5. `match` is how much of the question a result covers, and `fit` "
         "the best: below 0.3, probably nothing is known; from 0.55 it is clear. "
-        "A message to or from an assistant has the prompt it is `in_reply_to` or the `reply` it got; that or a "
-        "`follow_up` may refuse it. `outdated_by` names a later memory that may replace it. "
+        "A message to or from an assistant may have the prompt it is `in_reply_to` or the `reply` it got; that or a "
+        "`follow_up` may refuse it. `outdated_by` and `later_words` may replace a result. "
         "To list all memories, those of some `types`, or changes `since` a day, give no `question`.",
         question="",
         other_words="With a question, always give about six words that the answer might contain: for a dinner, "
@@ -138,7 +137,7 @@ TEAM_TOOLS: Final = (
 )
 """The tools of ``--tools team``, for a caller that may have several spaces."""
 
-_LISTS: Final = {"memories", "similar", "same"}
+_LISTS: Final = {"memories", "similar", "same", "later_words"}
 _QUOTES: Final = {"in_reply_to", "reply", "follow_up", "successor"}
 _IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to", "stale"}
 _SHOWN: Final = {
@@ -181,7 +180,7 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
         if any(item["id"] == found["id"] for item in section["items"]) or _introduces(found, section):
             short = {name: value for name, value in short.items() if name not in _IN_SECTION}
         short |= _brief_section(section)
-    with_why = with_why or found.get("why") in (EARLIER, LATER, PERHAPS_LATER)
+    with_why = with_why or found.get("why") in (EARLIER, LATER)
     return short | ({"why": found["why"]} if with_why else {})
 
 

@@ -15,6 +15,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memory.model.former import HEADER
+from memoradb.memory.text.patterns import SHORT_ANSWER_MAX, opens_with_objection
 from memoradb.result import plain
 
 from ..formats.http_values import json_bytes, json_value
@@ -100,13 +101,51 @@ def first_part(rows: Sequence[Any], name: str, room: int = ROOM) -> tuple[list[A
     """
     size = 0
     for number, row in enumerate(rows):
-        size += len(json_text(row).encode()) + 1
+        size += _size_of(row)
         if size > room:
             if number:
                 return list(rows[:number]), []
             short, cut = shortened(row, f"{name}[0]", room)
             return [short], cut
     return list(rows), []
+
+
+def fits(rows: Sequence[Any]) -> bool:
+    """Return whether a reply has room for all of some rows."""
+    return sum(map(_size_of, rows)) <= ROOM
+
+
+def fullest(bare: Sequence[Any], whole: Sequence[Any]) -> list[Any]:
+    """Return each row in its whole form if that takes no other row's room, and else bare. The first rows go first."""
+    rows = list(bare)
+    kept, _ = first_part(bare, "")
+    spare = ROOM - sum(map(_size_of, kept))
+    for place in range(len(kept)):
+        added = _size_of(whole[place]) - _size_of(bare[place])
+        if added <= spare:
+            rows[place] = whole[place]
+            spare -= added
+    return rows
+
+
+def without_replies(found: dict[str, Any]) -> dict[str, Any]:
+    """Return a result of ``recall`` without its reply and follow-up. If one objects, their beginnings stay."""
+    quotes = {name: found[name] for name in ("reply", "follow_up") if found[name]}
+    if not any(opens_with_objection(quote["content"]) for quote in quotes.values()):
+        return found | dict.fromkeys(quotes)
+    return found | {name: _beginning_of(quote) for name, quote in quotes.items()}
+
+
+def _beginning_of(quote: dict[str, Any]) -> dict[str, Any]:
+    if len(quote["content"]) <= SHORT_ANSWER_MAX:
+        return quote
+    start = quote["passage"][0] if quote["passage"] else 0
+    return quote | {"content": quote["content"][:SHORT_ANSWER_MAX], "passage": [start, start + SHORT_ANSWER_MAX]}
+
+
+def _size_of(row: Any) -> int:
+    """Return the bytes that a row takes in a list."""
+    return len(json_text(row).encode()) + 1
 
 
 def shortened(value: Any, name: str, room: int = ROOM) -> tuple[Any, list[str]]:

@@ -92,6 +92,16 @@ def test_what_is_found_by_meaning_is_given(filled, count):
     assert sum(bool(told(db, prompt).text) for prompt in unrelated) <= 8
 
 
+@pytest.mark.parametrize("count", [8, 200])
+def test_a_model_removes_nothing_from_a_context_that_words_alone_would_give(filled, count):
+    texts = notes(count, words=200)
+    plain, db = filled(texts), filled(texts, model())
+    for text in texts[:8]:
+        for unknown in range(6):
+            task = " ".join([*text.split()[:2], *(f"zebra{letter}" for letter in "abcde"[:unknown])])
+            assert text not in plain.memory.context(task).text or text in db.memory.context(task).text
+
+
 def test_a_weak_match_comes_with_its_text_and_is_marked(filled):
     for cosine, is_marked in ((0.36, True), (0.8, False)):
         db = filled([ALLERGY, *notes(8)], model({RECIPE: cosine}))

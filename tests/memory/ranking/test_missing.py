@@ -7,7 +7,7 @@ from itertools import chain
 import pytest
 
 from memoradb.memory.writing.lines import without_own_text
-from tests.memory.ranking.chats import MONDAY, chat, opened, recalled, reminded
+from tests.memory.ranking.chats import FRIDAY, MONDAY, chat, opened, recalled, reminded
 
 QUESTION = "How much did I spend on parking?"
 
@@ -64,6 +64,31 @@ def test_one_good_answer_among_weak_matches_is_complete(db):
     db.memory.store("The parking permit for the harbour garage expires in June.")
     context = db.memory.context("When does the harbour garage parking permit expire?", words=40)
     assert context.left_out > 10 and "Incomplete" not in context.text
+
+
+@pytest.mark.parametrize("price", ["", " for $400"])
+@pytest.mark.parametrize("question", ["Who serviced the boiler in the flat?", "boiler flat"])
+@pytest.mark.parametrize("limit", [1, 5, 10])
+def test_weak_matches_that_are_alike_are_no_list_below_an_answer(db, price, question, limit):
+    for hour, thing in enumerate("sofa lamp table rug shelf desk mirror bed chair wardrobe bench stool".split()):
+        chat(db.memory, MONDAY + timedelta(hours=hour), f"I want a {thing} for the flat{price}.", "Good idea.")
+    chat(db.memory, FRIDAY, "Hendry and Sons serviced the boiler in the flat.", "Good to know.")
+    found, note = recalled(db, question, limit=limit)
+    assert "Hendry" in found[0]["content"] and not note
+    assert not db.memory.context(question, words=12 * limit).missing
+
+
+@pytest.mark.parametrize("limit", [3, 10, 12])
+def test_the_advised_call_gets_good_matches_that_rank_below_weak_ones(db, limit):
+    texts = pay(db.memory, 12, is_spoken=False)
+    for number in range(30):
+        chat(db.memory, MONDAY + timedelta(hours=number), f"Is parking zone {number} open?")
+    told = "You spent $7 on parking, says the receipt."
+    chat(db.memory, FRIDAY, "Read this receipt.", told)
+    found, note = recalled(db, QUESTION, limit=limit)
+    skip, further = map(int, re.findall(r"`(?:skip|limit)` (\d+)", note))
+    rest, note = recalled(db, QUESTION, skip=skip, limit=further)
+    assert {memory["content"] for memory in found + rest} == {*texts, told} and not note
 
 
 @pytest.mark.parametrize("is_spoken", [False, True])

@@ -29,7 +29,7 @@ def texts(db, **inputs):
     return [
         db.memory.run(remind, {"prompt": QUESTION, **inputs}).text,
         db.memory.context(QUESTION, **inputs).text,
-        "\n".join(f"{found.content} {found.why}" for found in recalled),
+        "\n".join(f"{found.content} {found.later_words and f'perhaps {found.later_words}'}" for found in recalled),
     ]
 
 
@@ -64,7 +64,35 @@ def test_later_words_obey_the_budget_the_selection_and_the_pages(db):
     assert CHANGE not in db.memory.context(QUESTION, until="2026-03-11").text
     recall = client(db, "assistant", MODEL_TOOL).recall
     paged = [found.content for skip in (0, 2, 4, 6) for found in recall(QUESTION, limit=2, skip=skip)]
-    assert CHANGE in paged and paged == [found.content for found in recall(QUESTION, limit=8)]
+    assert paged == [found.content for found in recall(QUESTION, limit=8)]
+
+
+@pytest.mark.parametrize("limit", [1, 2, 3, 5])
+def test_later_words_come_briefly_with_the_result_that_they_follow_and_take_no_place(db, limit):
+    baked = ["I baked rye bread.", *(f"I baked {n} pies." for n in range(2, 5)), "I baked scones for the choir."]
+    for day, text in enumerate(baked, 1):
+        say(db, day, text, reply=None)
+    later, _ = say(db, 20, "The choir needs a tenor. " + "Rehearsals run late into the evening. " * 9)
+    question = "When have I baked scones?"
+    recalled = client(db, "assistant", MODEL_TOOL).recall(question, limit=limit)
+    assert len(recalled) == limit and {found.content for found in recalled} <= set(baked)
+    ((followed, words),) = [
+        (found, quote) for found in recalled for quote in found.later_words or () if quote.id == later
+    ]
+    assert followed.content == baked[-1] and str(words.at).startswith("2026-03-20")
+    assert words.content.startswith("The choir needs a tenor.") and len(words.content) < 170
+    assert not any(found.later_words for found in db.memory.recall(question))
+
+
+def test_later_words_do_not_bring_back_a_withdrawn_claim(db):
+    say(db, 1, OLD)
+    claim = "Halloran has moved to Portobello."
+    stored = db.memory.store(claim, at="2026-02-01")
+    say(db, 3, claim)
+    recall = client(db, "assistant", MODEL_TOOL).recall
+    assert claim in str(recall(QUESTION, limit=1)[0].later_words)
+    db.memory.update(stored.id, "Halloran has moved to Musselburgh.")
+    assert claim not in str(recall(QUESTION, limit=1)[0].later_words)
 
 
 @pytest.mark.parametrize("stored", ["old", "new"])

@@ -604,6 +604,12 @@ export interface Answers {
       days?: string[];
       ended_on?: string;
       later_deleted?: string;
+      later_words?: {
+        id: string;
+        content: string;
+        at?: string;
+        trust: number;
+      }[];
     }[];
   };
   recent: {
