@@ -281,12 +281,13 @@ options.small = --only '$(ONLY)' --scale $(SCALE)
 options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'
 options.turnover = --only '$(ONLY)'
+options.updates = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS) --servers '$(SERVERS)'
 options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed retention retrieval turnover users
+ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed retention retrieval turnover updates users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

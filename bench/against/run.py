@@ -16,6 +16,7 @@ only when it is named. ``ONLY=recalls`` compares recalls of new questions by the
 ``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
 maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
+``ONLY=updates`` changes all values of a property, with each kind of index.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -60,6 +61,7 @@ TABLES = {
     "sets-once": "bench.sets.once",
     "lists": "bench.lists.run",
     "ingestion": "bench.ingestion.run",
+    "updates": "bench.updates.run",
     "texts": "bench.retrieval.building",
     "reads": "bench.memory.reads",
     "recalls": "bench.memory.recalls",

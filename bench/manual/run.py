@@ -43,6 +43,7 @@ from bench.sets import run as sets
 from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
+from bench.updates import run as updates
 
 from . import busy, changes, corrected, corrections, decisions, everyday, pages, weeks
 from .contexts import coverage
@@ -88,6 +89,7 @@ PEERS: Final = {
     "real": PEER_PACKAGES,
     "sets": PEER_PACKAGES,
     "tabular": tabular.PACKAGES,
+    "updates": updates.PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
     **beside.PEERS,
@@ -270,6 +272,7 @@ def main() -> None:
         "fusion": fusion.table,
         "ranking": ranking.table,
         "tabular": tabular.table,
+        "updates": lambda: updates.table(options.servers),
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),
@@ -296,5 +299,7 @@ def main() -> None:
         versions = {package: version(package) for package in PEERS.get(name, ())}
         if name in mixed.Benchmark.PARTS and name != "chatbot":
             versions |= server_versions(options.servers)
+        elif name == "updates":
+            versions |= {key: found for key, found in server_versions(options.servers).items() if "falkor" in key}
         save(pages.SAVED, [{"name": name, "table": table, "versions": versions}], partial=True)
         pages.main()
