@@ -65,6 +65,11 @@ _HEADING_WORDS_MIN: Final = 24
 """A smaller budget gets the ``SHORT_HEADING``."""
 _FIT_MIN: Final = 0.25
 """Lower than for the hook, since the caller has asked: a missing memory costs more here than a needless one."""
+_LEADING_MATCHES: Final = 5
+_DISPLACED_FIT_MIN: Final = 0.35
+"""What words alone must reach if meaning has moved their match behind the leading ones. At ``_FIT_MIN``, unrelated
+prompts on REALTALK get a context 15 points more often than if meaning lowers matches, and at this value 6 points.
+"""
 _MATCHES: Final = 100
 """The matches that are tried, unless a budget is very small or large."""
 _WORDS_MIN: Final = 2
@@ -431,10 +436,11 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
 def _are_fair(matches: Sequence[Found], best_match: float) -> bool:
     """Return whether some matches are worth giving. A question about a speaker may share few words with its answer."""
     best = matches[0]
-    # Meaning may have moved the best match by words to any place.
+    # Meaning may have moved the best match by words to any place, and may have lowered the fit.
     candidates = matches if "meaning" in best.parts else [best]
     has_speaker = any(match.parts.get("speaker") and match.parts.get("text") for match in candidates)
-    return max(best.fit, round(best_match, 3)) >= _FIT_MIN or has_speaker
+    leading = max(best.fit, *(match.match for match in matches[:_LEADING_MATCHES]))
+    return leading >= _FIT_MIN or round(best_match, 3) >= _DISPLACED_FIT_MIN or has_speaker
 
 
 def _shorten_message(line: Line) -> Line:
