@@ -1,7 +1,7 @@
 """Run one search: rank or list the memories, and pass the hits through the stages of a pipeline.
 
 ``search.pipelines`` declares the stages. ``run_search`` applies admission after each of them, so a stage may add any
-memory without checking whether the caller may get it.
+memory without checking whether the caller may get it. That covers the hits, and not what a stage quotes beside them.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ def _run_stages(search: Search, stages: Sequence[Stage], matches: Matches) -> Ma
     for stage in stages:
         if stage.when is None or stage.when(search):
             matches = _admit_changed(search, stage.apply(search, matches), before=matches)
-    return matches
+    return replace(matches, hits=search.admit(matches.hits))  # in case a stage has changed a list in place
 
 
 def _admit_changed(search: Search, matches: Matches, before: Matches | None) -> Matches:

@@ -86,7 +86,9 @@ class Hit(Struct, frozen=True):
     ended_on: str | None = None
     """The day on which it was replaced or removed; see ``changed``."""
     is_change: bool = False
-    """Whether it is given because it changed in a period. Its own time and status then need not fit the criteria."""
+    """Whether it is given because it changed in a period, so that its own time and status need not fit the criteria.
+    Admission then tests neither the criteria nor the audience, and leaves that to the stage.
+    """
     is_own_match: bool = True
     """False if only its neighbours match the question. It is known only in the hits for a model."""
     notes: tuple[str, ...] = ()

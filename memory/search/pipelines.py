@@ -3,6 +3,9 @@
 A stage takes the ``Search`` and the ``Matches`` so far, and returns new ones without changing the old lists. It does
 not know the other stages. The runner drops any hit that the caller may not get. A stage passes
 ``search.admission.wanted`` on only so that it spends no place on such a hit.
+
+Two things are a stage's own duty. What it quotes beside a hit, such as a ``reply``, must pass ``admission.quotable``.
+And a hit with ``is_change`` skips the criteria and the audience, so its stage must test those that apply.
 """
 
 from __future__ import annotations
