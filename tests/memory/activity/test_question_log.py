@@ -85,7 +85,7 @@ def test_a_read_neither_waits_for_the_disk_nor_fails_with_it(db, monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr(db.storage.vfs, "open", full)
-        with db.question_log._lock:  # held during a write
+        with db.question_log._lock._lock:  # held as by the write of another thread
             assert reader(db).recall("ferry")
         assert len(db.memory.questions()) == 1
 

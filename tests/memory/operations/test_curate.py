@@ -80,7 +80,7 @@ def test_a_lock_holds_against_every_tool():
         async def work(client):
             for tool, arguments in (
                 ("update_memory", {"id": id, "content": "x"}),
-                ("update_memory", {"id": id, "locked": False}),
+                ("update_memory", {"id": id, "content": "x", "locked": False}),
                 ("update_memory", {"id": id, "content": "x", "object": "x", "mode": "changed", "locked": True}),
                 ("forget_memory", {"ids": [id]}),
                 ("store_memory", {"content": "x", "supersedes": [id]}),
@@ -88,6 +88,7 @@ def test_a_lock_holds_against_every_tool():
                 *(("undo_change", {"number": done.transaction}) for done in (edit, tagging, locking)),
             ):
                 assert "is locked" in (await client.call_tool(tool, arguments)).content[0].text, arguments
+            assert (await client.call_tool("update_memory", {"id": id, "locked": False})).is_error
             unlock = f"CALL memory.lock('{id}', {{locked: false}})"
             assert (await client.call_tool("query", {"query": unlock})).is_error
             await call(client, "store_memory", content="Bo sails", about="boats")
