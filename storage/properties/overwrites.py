@@ -224,10 +224,11 @@ class Overwrites:
 
     def _patch(self, position: int) -> _Patch:
         known = self._patches.get(position)
-        dropped, slots, _ = self._log
-        if known is not None and dropped + len(slots) - known.upto <= max(TAIL_MIN, len(known.values) // 8):
+        dropped, _, positions = self._log
+        # Count first, and only the entries that have their position, so that concurrent overwrites fall into the tail.
+        upto = dropped + len(positions)
+        if known is not None and upto - known.upto <= max(TAIL_MIN, len(known.values) // 8):
             return known
-        upto = dropped + len(slots)  # read first, so that concurrent overwrites fall into the tail
         overwritten = distinct(self._chained_after(position)[0]).tolist()
         before = [(slot, at) for slot in overwritten if (at := self._first(slot, position)) is not None]
         place = np.full(before[-1][0] + 2 if before else 1, -1, np.int32)

@@ -1,7 +1,10 @@
 """Reads at old log positions stay typed and match a model that keeps every state."""
 
+import itertools
 import random
+import sys
 from collections.abc import Callable
+from types import FrameType
 
 import numpy as np
 import pytest
@@ -128,3 +131,32 @@ def test_a_reader_does_not_search_each_of_many_blocks() -> None:
         column.put_all(slots[position::100], lift([-1] * BLOCK_ROWS_MIN), position + 1)
     assert calls_to(Block.find, column.gather, slots, 0) == 1
     assert column.gather(slots, 0).values() == slots.tolist()
+
+
+@pytest.mark.parametrize("counts", list(itertools.product([1, 20, BLOCK_ROWS_MIN], repeat=2)))
+def test_what_a_reader_caches_at_any_moment_of_a_write_stays_right(counts: tuple[int, int]) -> None:
+    slots = np.arange(2 * BLOCK_ROWS_MIN)
+
+    def write_with_a_read_at(moment: int) -> bool:
+        column = PropertyColumn()
+        column.append(0, lift(slots.tolist()))
+        column.put(int(slots[-1]), -1, 1)
+        events = itertools.count()
+
+        def read(frame: FrameType, event: str, argument: object) -> None:
+            if frame.f_code.co_name in ("add", "add_all", "add_block", "put_all") and next(events) == moment:
+                assert column.gather(slots, 0).values() == slots.tolist()
+
+        before = sys.getprofile()
+        sys.setprofile(read)
+        try:
+            for position, count in enumerate(counts, 2):
+                column.put_all(slots[:count], lift([-position] * count), position)
+        finally:
+            sys.setprofile(before)
+        assert column.gather(slots, 0).values() == slots.tolist()
+        return next(events) > moment
+
+    moment = 0
+    while write_with_a_read_at(moment):
+        moment += 1
