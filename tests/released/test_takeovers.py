@@ -103,9 +103,9 @@ def test_the_format_rises_when_the_older_program_has_ended_and_a_later_one_is_to
         assert db.execute(TEXTS).column("text") == ["Ada likes tea"]
 
 
-@pytest.mark.parametrize("record", [f"{os.getpid()} 1\n", "nonsense", "1 2 3", "-5 0", "\xff", ""])
+@pytest.mark.parametrize("record", ["{pid} 1\n", "nonsense", "1 2 3", "-5 0", "\xff", ""])
 def test_a_record_of_no_running_process_holds_nothing_back(record, tmp_path):
-    (tmp_path / RECORD).write_text(record, "latin-1")
+    (tmp_path / RECORD).write_text(record.format(pid=os.getpid()), "latin-1")
     assert OlderPrograms(str(tmp_path)).are_gone()
 
 
