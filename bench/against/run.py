@@ -13,7 +13,8 @@ written by the other commit, so this checkout must be able to read its format.
 
 ``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
 only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store, and
-``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings.
+``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings, joins
+without an equality, and computes statistics by group.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
 maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
 ``ONLY=updates`` changes all values of a property, with each kind of index.
