@@ -51,6 +51,7 @@ TINY = {
     "memql.aggregates.distinct.SORTED_MAX": 2,
     "memql.aggregates.sorted_set.RUNS_MAX": 2,
     "memql.aggregates.sorted_set.STEP_KEYS": 2,
+    "memql.aggregates.statistics.KERNEL_VALUES_MIN": 1,
     "memql.compiled.runner.HOT_RUNS": 0,
     "memql.compiled.support.GATHERED_MIN": 2,
     "memql.compiled.support.ROWS_MAX": 6,

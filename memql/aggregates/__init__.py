@@ -6,5 +6,6 @@
 - ``extremes``: min and max.
 - ``carried``: a grouping key that other keys decide.
 - ``collect``: the lists of groups. It and ``carried`` keep their values in the columns of ``pieces``.
-- ``holistic``: aggregates that keep all their input as Python objects, such as percentiles.
+- ``statistics``: deviations and percentiles, from the lists of ``collect``.
+- ``holistic``: other aggregates that keep all their input, as Python objects.
 """

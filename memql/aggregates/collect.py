@@ -18,22 +18,31 @@ class Collect(Aggregator):
         super().__init__()
         self._items = Pieces()
         self._codes = np.zeros(0, np.int64)
+        """The group of each value. Values beyond its end belong to group 0, so a single group needs no room here."""
 
     def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
         codes, column, weights = present(codes, columns[0], weights)
         if weights is not None:
             places = np.arange(len(column)).repeat(weights)
             codes, column = None if codes is None else codes.take(places), column.take(places)
-        if len(column):
+        if not len(column):
+            return
+        if codes is not None:
             start, stop = self._items.rows, self._items.rows + len(column)
             self._codes = grown(self._codes, stop)
-            self._codes[start:stop] = 0 if codes is None else codes
-            self._items.append(column)
+            self._codes[start:stop] = codes
+        self._items.append(column)
+
+    def _all_codes(self) -> IntArray:
+        return grown(self._codes, self._items.rows)[: self._items.rows]
 
     def result(self) -> Column:
         if not self._items.rows:
             return RaggedColumn(np.zeros(self.groups + 1, np.int64), ListColumn([]))
-        codes, items = self._codes[: self._items.rows], self._items.joined()
+        items = self._items.joined()
+        if self.groups == 1:
+            return RaggedColumn(np.array([0, len(items)], np.int64), items)
+        codes = self._all_codes()
         offsets = np.zeros(self.groups + 1, np.int64)
         np.cumsum(np.bincount(codes, minlength=self.groups), out=offsets[1:])
         if not all_true(codes[1:] >= codes[:-1]):
@@ -46,11 +55,11 @@ class Collect(Aggregator):
     def part(self, groups: IntArray) -> Aggregator:
         out, numbers = Collect(), np.full(self.groups, -1, np.int64)
         out.groups, numbers[groups] = len(groups), np.arange(len(groups))
-        codes = numbers.take(self._codes[: self._items.rows])
+        codes = numbers.take(self._all_codes())
         if len(kept := np.flatnonzero(codes >= 0)):
             out.update(codes.take(kept), [self._items.joined().take(kept)], None, len(kept))
         return out
 
     @property
     def bytes(self) -> int:
-        return self._items.bytes + 8 * (self._items.rows + self.groups)
+        return self._items.bytes + 8 * (min(self._items.rows, len(self._codes)) + self.groups)

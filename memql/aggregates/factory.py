@@ -8,7 +8,8 @@ from .carried import Carried
 from .collect import Collect
 from .distinct import Distinct
 from .extremes import Extreme
-from .holistic import Gathered, Percentile
+from .holistic import Gathered
+from .statistics import KERNELS, Statistic
 from .sums import Count, Sum
 
 
@@ -29,8 +30,8 @@ def aggregator(function: str, distinct: bool, has_groups: bool = True) -> Aggreg
         return Count()
     if function in ("sum", "avg"):
         return Sum(function == "avg")
-    if function in ("percentilecont", "percentiledisc"):
-        return Percentile(function == "percentilecont")
     finish = AGGREGATES[function]
     assert finish is not None, f"{function} is declared without `finish`, so it needs an aggregator here"
+    if function in KERNELS:
+        return Statistic(finish, KERNELS[function])
     return Gathered(finish)

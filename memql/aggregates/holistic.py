@@ -1,20 +1,15 @@
-"""Aggregates that keep every value as a Python object until the end, such as percentiles and deviations."""
+"""Aggregates that keep every value as a Python object until the end, such as those of APOC."""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable
 from typing import Any
 
-import numpy as np
-from numpy.typing import NDArray
-
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.columns import Column, IntArray, lift
 from memoradb.core.footprint import items_bytes
 from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
 from memoradb.core.values import Value
 
-from ..functions.aggregate import Finish, checked_share, discrete, interpolated
+from ..functions.aggregate import Finish
 from .aggregator import Aggregator, listed, present, total_rows
 
 
@@ -81,83 +76,3 @@ class Gathered(Aggregator):
     @property
     def bytes(self) -> int:
         return self._bytes
-
-
-class Percentile(Gathered):
-    """Computes a percentile. Ungrouped numbers of one type take a fast path that selects from sorted runs."""
-
-    def __init__(self, continuous: bool) -> None:
-        super().__init__(interpolated if continuous else discrete)
-        self._continuous = continuous
-        self._kind: Kind | None = None
-        self._runs: list[NDArray[Any]] = []
-
-    def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
-        column = columns[0]
-        if (
-            codes is None
-            and weights is None
-            and rows
-            and isinstance(column, TypedColumn)
-            and column.kind in (Kind.INTEGER, Kind.FLOAT)
-            and self._kind in (None, column.kind)
-            and not self._values[0]
-        ):
-            self._kind = column.kind
-            self._extra[0] = columns[1].item(rows - 1)
-            _, there, _ = present(None, column, None)
-            assert isinstance(there, TypedColumn)
-            if len(there):
-                self._runs.append(np.sort(there.data))
-                self._bytes += there.data.nbytes
-            return
-        for run in self._runs:
-            self.check()
-            self._values[0].extend(run.tolist())
-            self._bytes += 32 * len(run)
-        self._runs = []
-        super().update(codes, columns, weights, rows)
-
-    def result(self) -> Column:
-        if not self._runs:
-            return super().result()
-        share = checked_share(self._extra[0], "percentileCont" if self._continuous else "percentileDisc")
-        count = sum(map(len, self._runs))
-        if not self._continuous:
-            return lift([select(self._runs, max(0, math.ceil(share * count) - 1), self.check)])
-        place = share * (count - 1)
-        low = math.floor(place)
-        below = select(self._runs, low, self.check)
-        above = select(self._runs, min(low + 1, count - 1), self.check)
-        return lift([float(below + (above - below) * (place - low))])
-
-    def part(self, groups: IntArray) -> Aggregator:
-        assert not self._runs, "runs are kept where there is but one group"
-        out = Percentile(self._continuous)
-        share = super().part(groups)
-        assert isinstance(share, Gathered)
-        out.groups, out._extra, out._bytes = share.groups, share._extra, share._bytes
-        out._values = list(share._values)  # ``share`` empties its own list when it is freed
-        return out
-
-
-def select(runs: list[NDArray[Any]], place: int, check: Callable[[], None]) -> Any:
-    """Return the value of zero-based rank ``place`` across sorted arrays, without merging them.
-
-    Each round takes the median of the largest remaining window as a pivot and narrows all windows by binary search
-    (selection in sorted matrices: Frederickson and Johnson 1982).
-    """
-    windows = [(run, 0, len(run)) for run in runs]
-    while True:
-        check()
-        run, low, high = max(windows, key=lambda w: w[2] - w[1])
-        pivot = run[(low + high) // 2]
-        # Values before a window are smaller than the pivot, so they count towards its rank.
-        left = [low + int(np.searchsorted(r[low:high], pivot, "left")) for r, low, high in windows]
-        right = [low + int(np.searchsorted(r[low:high], pivot, "right")) for r, low, high in windows]
-        if sum(left) <= place < sum(right):
-            return pivot.item()
-        if place < sum(left):
-            windows = [(r, low, cut) for (r, low, _), cut in zip(windows, left, strict=True)]
-        else:
-            windows = [(r, cut, high) for (r, _, high), cut in zip(windows, right, strict=True)]

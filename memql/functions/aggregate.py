@@ -22,6 +22,9 @@ Finish = Callable[[list[Value], Value], Value]
 AGGREGATES: Final[dict[str, Finish | None]] = {}
 """The ``finish`` of each aggregate, by lower-case name."""
 
+_EXACT_INTEGER_MAX: Final = 1 << 53
+"""Floats hold every integer up to this."""
+
 
 def declare_aggregate(
     name: str, parameters: tuple[Type, ...], result: Type, description: str, *, finish: Finish | None
@@ -54,7 +57,7 @@ def _ordered(numbers: list[float]) -> list[float]:
     return ordered
 
 
-def checked_share(share: Value, name: str) -> float:
+def _checked_share(share: Value, name: str) -> float:
     """Return the second argument of the percentile function ``name``, which must be between 0 and 1."""
     if type(share) is not float and type(share) is not int:
         raise TypeMismatch(f"{name}() takes a number between 0 and 1.")
@@ -68,7 +71,7 @@ def interpolated(values: list[Value], share: Value) -> Value:
     if not values:
         return None
     ordered = _ordered(_numbers(values, "percentileCont"))
-    place = checked_share(share, "percentileCont") * (len(ordered) - 1)
+    place = _checked_share(share, "percentileCont") * (len(ordered) - 1)
     low = math.floor(place)
     high = min(low + 1, len(ordered) - 1)
     return float(ordered[low] + (ordered[high] - ordered[low]) * (place - low))
@@ -79,7 +82,7 @@ def discrete(values: list[Value], share: Value) -> Value:
     if not values:
         return None
     ordered = _ordered(_numbers(values, "percentileDisc"))
-    place = checked_share(share, "percentileDisc")
+    place = _checked_share(share, "percentileDisc")
     return ordered[max(0, math.ceil(place * len(ordered)) - 1)]
 
 
@@ -91,14 +94,21 @@ def deviation(values: list[Value], population: bool) -> Value:
         return 0.0
     if not all(map(math.isfinite, weighed(numbers))):
         return math.nan  # undefined if any value is infinite or NaN
+    largest = max(map(abs, weighed(numbers)))
+    if largest > _EXACT_INTEGER_MAX:
+        # Such integers lose digits as floats, but their distances from a near origin do not. A float must be able to
+        # hold the origin, which is also subtracted from floats.
+        origin = int(float(next((n for n in weighed(numbers) if type(n) is int), 0)))
+        numbers = [n - origin for n in weighed(numbers)]
+    # Scaling by a power of two is exact, and keeps the squares within the range of floats.
+    exponent = math.frexp(largest)[1]
+    scaled = [math.ldexp(n, -exponent) for n in weighed(numbers)]
+    mean = math.fsum(weighed(scaled)) / count
+    # The mean is rounded, which matters if the values are large and close together.
+    rounding = math.fsum(n - mean for n in weighed(scaled)) / count
+    squares = math.fsum((n - mean - rounding) ** 2 for n in weighed(scaled))
     try:
-        mean = math.fsum(weighed(numbers)) / count
-        # The mean is rounded, which matters if the values are large and close together.
-        rounding = math.fsum(n - mean for n in weighed(numbers)) / count
-        if math.isinf(rounding):
-            return math.inf
-        squares = math.fsum((n - mean - rounding) ** 2 for n in weighed(numbers))
-        return math.sqrt(squares / (count if population else count - 1))
+        return math.ldexp(math.sqrt(squares / (count if population else count - 1)), exponent)
     except OverflowError:
         return math.inf
 

@@ -101,10 +101,15 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
 
 def _moved_to_zero(builder: Builder, rows: Relation, keys: Sequence[str], name: str, function: str) -> Relation:
     """Subtract each group's least number, because the engines' deviations lose digits far from zero."""
-    floats = distributed(lambda one: Term("FLOAT", as_float(_number(function, one))), rows.columns[name])
-    rows = builder.closed(rows.with_columns({name: only(floats, "FLOAT")}))
+    term = rows.columns[name]
+    if term.kind == "INTEGER" and term.large:  # a double would round them, and a difference may not fit 64 bits
+        numbers = term.mapped(lambda x: s.cast(x.sql, s.data_type("DECIMAL", s.node(20), s.node(0))))
+    else:
+        numbers = only(distributed(lambda one: Term("FLOAT", as_float(_number(function, one))), term), "FLOAT")
+    rows = builder.closed(rows.with_columns({name: numbers}))
     rows, window = builder.window(rows, name, [key for by in keys for key in equivalence_keys(rows.columns[by])])
-    moved = rows.columns[name].mapped(lambda x: s.op(x.sql, "-", window(this=s.call("min", x.sql))))
+    number = rows.columns[name].sql
+    moved = Term("FLOAT", s.cast(s.op(number, "-", window(this=s.call("min", number))), "DOUBLE"))
     return builder.closed(rows.with_columns({name: moved}))
 
 

@@ -79,11 +79,11 @@ def _deviation(values: list[float], lost: int) -> float:
         return 0.0
     if any(not math.isfinite(v) for v in values):
         return math.nan
+    exponent = math.frexp(max(map(abs, values)))[1]  # the variance itself may be outside the range of floats
+    exact = [Fraction(value) / Fraction(2) ** exponent for value in values]
+    mean = sum(exact) / len(exact)
     try:
-        math.fsum(values)  # the engine's sum may overflow
-        exact = [Fraction(float(value)) for value in values]
-        mean = sum(exact) / len(exact)
-        return math.sqrt(float(sum((value - mean) ** 2 for value in exact)) / (len(exact) - lost))
+        return math.ldexp(math.sqrt(float(sum((value - mean) ** 2 for value in exact)) / (len(exact) - lost)), exponent)
     except OverflowError:
         return math.inf
 
