@@ -1,5 +1,7 @@
 """Compares each statement with its other spellings, its plans without each rule, and its compiled form.
 
+Between these statements, it runs others on graphs of several sizes, and judges their growth.
+
 Times are noisy, so a suspect is measured again and counts with its least time. A seed determines the statements, but
 not the findings.
 """
@@ -10,8 +12,8 @@ import gc
 import itertools
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import cache
 from typing import Any, Final, NamedTuple
@@ -24,15 +26,13 @@ from ..oracles.steps import Steps
 from ..script import Script
 from ..strategies.drawing import RandomDraw
 from ..strategies.queries import Query
-from . import forum
+from . import forum, history
 from .conditions import PLAIN, WHOLE_SET, Sample
 from .costly_names import costly_name_spellings
+from .growth import SIZES, STEP, Cost, GrowthTrial
 from .loads import SETUP, load_spellings
 from .questions import COLLECTED, Question
-from .stopwatch import Stopwatch, Timing, Way
-
-FLOOR_MS: Final = 5.0
-"""Shorter times count as this, since the fixed costs of operators dominate them."""
+from .stopwatch import FLOOR_MS, Stopwatch, Timing, Way
 
 CLIFF: Final = 10
 """The ratio of two times from which the slower is reported. Identical runs differ by up to 2.6 times."""
@@ -45,6 +45,9 @@ SPELLINGS_EVERY, LOADS_EVERY = 4, 40
 
 COSTLY_NAMES_EVERY: Final = 19
 """One statement of this many has a costly name behind a subquery. A prime, so that it rarely displaces the others."""
+
+GROWTH_EVERY: Final = 20
+"""After this many statements, one is judged by its growth."""
 
 ACCEPTED: Final = (WHOLE_SET, COLLECTED)
 """The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
@@ -73,6 +76,10 @@ class CostReport(Report):
     """For each statement that ran in all spellings, the ratio of its worst to its best, without accepted ones."""
     cliffs: list[Cliff] = field(default_factory=list)
     accepted: Counter[str] = field(default_factory=Counter)
+    grown: int = 0
+    """The number of statements that were judged by their growth."""
+    too_steep: Counter[str] = field(default_factory=Counter)
+    """How often each cause made time or memory grow too fast."""
 
     def text(self, coverage: bool = True) -> str:
         """Format the report for the terminal."""
@@ -82,9 +89,14 @@ class CostReport(Report):
             f"{tally.comparisons} comparisons.",
             f"{len(self.worst)} of them ran in all their spellings, and {over} had one that took over {CLIFF} times "
             f"as long as the best. The greatest ratio is {max(self.worst, default=1):.1f}.",
+            f"{self.grown} more ran on a graph and on one {STEP} times as large.",
         ]
         causes = Counter(cliff.cause for cliff in self.cliffs)
-        for title, counts in (("Cliffs", causes), ("Known, and listed in the manual's page on tuning", self.accepted)):
+        for title, counts in (
+            ("Cliffs", causes),
+            ("Known, and listed in the manual's page on tuning", self.accepted),
+            ("Growing too fast", self.too_steep),
+        ):
             if counts:
                 lines.append(f"{title}: {'; '.join(f'{count} {cause}' for cause, count in counts.most_common())}.")
         for number, (script, finding) in enumerate(self.findings):
@@ -131,30 +143,36 @@ class _Trial:
             pairs.append(self._compared(COMPILED, PLAIN))
         return [pair for pair in pairs if pair.ratio > CLIFF]
 
-    def disagreeing(self) -> tuple[str, str] | None:
-        """Return two ways that have finished with different answers, if there are any."""
-        finished = [name for name, timing in self.timings.items() if timing.answer is not None]
-        answers = {name: self.timings[name].answer for name in finished}
-        return next(((name, finished[0]) for name in finished if answers[name] != answers[finished[0]]), None)
+
+def _disagreeing(timings: Mapping[str, Timing]) -> tuple[str, str] | None:
+    """Return two ways that have finished with different answers, if there are any."""
+    finished = [name for name, timing in timings.items() if timing.answer is not None]
+    return next(((name, finished[0]) for name in finished if timings[name].answer != timings[finished[0]].answer), None)
 
 
 def cost(settings: Settings, scale: float = 1.0, clock: Callable[[], float] = time.thread_time) -> CostReport:
     """Run the campaign on a forum of 50,000 nodes, or on ``scale`` times as many."""
     report = CostReport("cost", settings.seed)
-    with _forum(scale) as database:
+    histories = [history.statements(forum.scaled(size, scale)) for size in SIZES]
+    with _built(forum.statements(scale)) as database, ExitStack() as stack:
         stopwatch = Stopwatch(database, clock)
+        stopwatches = [Stopwatch(stack.enter_context(_built(graph)), clock) for graph in histories]
         for spellings in itertools.islice(_statements(database, settings.seed, scale), settings.iterations):
             if is_over(settings, report):
                 break
             _judge(_Trial(spellings, stopwatch), settings, report, scale)
+            if report.tally.queries % GROWTH_EVERY == 0:
+                read = history.draw_read(RandomDraw(f"growth/{settings.seed}/{report.grown}"))
+                trial = GrowthTrial(read.spellings(), stopwatches)
+                _judge_growth(trial, settings, report, histories[trial.larger])
     report.timed()
     return report
 
 
 @contextmanager
-def _forum(scale: float) -> Iterator[memoradb.Database]:
+def _built(statements: Sequence[str]) -> Iterator[memoradb.Database]:
     with memoradb.open(None) as database:
-        for statement in forum.statements(scale):
+        for statement in statements:
             database.execute(statement)
         database.storage.settle()
         gc.collect()  # or a collection of what the load has left would be charged to a statement
@@ -194,15 +212,15 @@ def _is_accepted(cliff: Cliff) -> bool:
 
 def _judge(trial: _Trial, settings: Settings, report: CostReport, scale: float) -> None:
     def found(oracle: str, what: str, slow: str, quick: str) -> None:
-        settings.announce(f"{report.timed().seconds:.0f} s: FOUND by {oracle}: {what}")
         finding = Finding(oracle, what, _described(quick, trial.timings[quick]), _described(slow, trial.timings[slow]))
-        report.add(_script(trial.ways[slow], trial.ways[quick], finding, scale), finding, settings.save_dir)
+        graph = SETUP if trial.ways[slow].query.writes else forum.statements(scale)
+        _add(_script(trial.ways[slow], trial.ways[quick], finding, graph), finding, settings, report)
 
     report.tally.queries += 1
     report.tally.comparisons += len(trial.ways) - 1
     if len(spellings := trial.spellings()) > 1:
         report.worst.append(max(1.0, *(pair.ratio for pair in spellings if not _is_accepted(pair))))
-    if names := trial.disagreeing():
+    if names := _disagreeing(trial.timings):
         found("rows", f"`{names[0]}` has another answer than `{names[1]}`.", *names)
     for cliff in trial.cliffs():
         if _is_accepted(cliff):
@@ -214,15 +232,47 @@ def _judge(trial: _Trial, settings: Settings, report: CostReport, scale: float) 
         report.cliffs.append(cliff)
 
 
+def _judge_growth(trial: GrowthTrial, settings: Settings, report: CostReport, graph: Sequence[str]) -> None:
+    def described(name: str) -> str:
+        costs = f"{_cost_text(trial.small[name])}, then {_cost_text(trial.large[name])}"
+        return f"{name}: {costs}\n{trial.large[name].timing.plan_text}"
+
+    def found(oracle: str, what: str, slow: str, quick: str) -> None:
+        finding = Finding(oracle, what, described(quick), described(slow))
+        _add(_script(trial.ways[slow], trial.ways[quick], finding, graph), finding, settings, report)
+
+    report.grown += 1
+    if names := _disagreeing({name: cost.timing for name, cost in trial.large.items()}):
+        found("rows", f"`{names[0]}` has another answer than `{names[1]}`.", *names)
+    for excess in trial.excesses():
+        cause = f"{excess.resource} of {excess.name}"
+        if cause not in report.too_steep:
+            what = (
+                f"`{excess.name}` takes {excess.growth:.0f} times the {excess.resource} on a graph {STEP} times as "
+                f"large, where {excess.allowed:.0f} times would do."
+            )
+            found("growth", what, excess.name, excess.best)
+        report.too_steep[cause] += 1
+
+
+def _add(script: Script, finding: Finding, settings: Settings, report: CostReport) -> None:
+    settings.announce(f"{report.timed().seconds:.0f} s: FOUND by {finding.oracle}: {finding.what}")
+    report.add(script, finding, settings.save_dir)
+
+
+def _cost_text(cost: Cost) -> str:
+    return f"{cost.timing.ms:.1f} ms and {cost.peak_bytes / 1e6:.1f} MB"
+
+
 def _described(name: str, timing: Timing) -> str:
     return f"{name}: {timing.ms:.1f} ms\n{timing.plan_text}"
 
 
-def _script(slow: Way, quick: Way, finding: Finding, scale: float) -> Script:
+def _script(slow: Way, quick: Way, finding: Finding, graph: Sequence[str]) -> Script:
     """Return a script that builds the graph and runs both statements, with their plans as comments."""
     query = Query(slow.query.text, quick.query.parameters | slow.query.parameters, slow.query.writes)
     steps = Steps(
-        before_graph=SETUP if query.writes else tuple(forum.statements(scale)),
+        before_graph=tuple(graph),
         after=() if query.writes or quick.query.text == query.text else (quick.query.text,),
     )
     comments = {

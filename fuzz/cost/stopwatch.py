@@ -1,11 +1,13 @@
-"""Measures the processor time of statements without their planning, each from an empty plan cache."""
+"""Measures the processor time and memory of statements without their planning, each from an empty plan cache."""
 
 from __future__ import annotations
 
 import time
+import tracemalloc
 from collections import Counter
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 import memoradb
@@ -14,13 +16,16 @@ from memoradb.memql.explain.report import report
 from memoradb.memql.explain.text import text_of
 from memoradb.memql.optimize.planner import PhysicalPlan
 from memoradb.memql.parameters import normalise_parameters
-from memoradb.memql.session import Options
+from memoradb.memql.session import Options, StatementResult
 from memoradb.result import Result
 
 from ..oracles.engine import Bench
 from ..oracles.outcomes import Known
 from ..strategies.queries import Query
 from .loads import SETUP
+
+FLOOR_MS: Final = 5.0
+"""Shorter times count as this, since the fixed costs of operators dominate them."""
 
 LIMIT_MS: Final = 2_000
 """A read is stopped after this time, and counts with what it has used."""
@@ -42,11 +47,12 @@ class Way(NamedTuple):
 
 
 class Timing(NamedTuple):
-    """The least time of a way, its rows or resulting graph (None if it was stopped), and its last plan."""
+    """The least time of a way, its rows or resulting graph (None if it was stopped), its last plan and row count."""
 
     ms: float
     answer: object
     plan: PhysicalPlan
+    rows: int = 0
 
     @property
     def plan_text(self) -> str:
@@ -75,19 +81,35 @@ class Stopwatch:
             timings.append(self._read(way))
         return min(timings, key=lambda timing: timing.ms)
 
-    def _read(self, way: Way) -> Timing:
+    def peak_bytes(self, way: Way) -> int:
+        """Return the most memory that a read allocates. Tracing slows it, so this is a run of its own."""
+        run, _ = self._prepared(way)
+        tracemalloc.start()
+        try:
+            with suppress(DeadlineExceeded):
+                run()
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
+
+    def _prepared(self, way: Way) -> tuple[Callable[[], StatementResult], PhysicalPlan]:
+        """Plan a read. Return the function that runs it, and the plan."""
         engine, view, text = self._database.query_engine, self._database.snapshot(), way.query.text
         given = normalise_parameters(way.query.parameters)
         prepared = engine.prepare(text, view, way.without, given=given)
         options = Options(timeout_ms=LIMIT_MS, disabled_rules=way.without)
+        return partial(engine.run, text, prepared, given, view, options), prepared.plan
+
+    def _read(self, way: Way) -> Timing:
+        run, plan = self._prepared(way)
         began = self._clock()
         try:
-            result = engine.run(text, prepared, given, view, options)
+            result = run()
         except DeadlineExceeded:
-            return Timing(1e3 * (self._clock() - began), None, prepared.plan)
+            return Timing(1e3 * (self._clock() - began), None, plan)
         ms = 1e3 * (self._clock() - began)
         rows = Counter(_NO_ELEMENTS.form(list(row), loose=True) for row in Result(result).rows)
-        return Timing(ms, rows, prepared.plan)
+        return Timing(ms, rows, plan, rows.total())
 
     def _written(self, query: Query) -> Timing:
         with closing(Bench("")) as bench:

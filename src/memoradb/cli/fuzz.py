@@ -183,6 +183,9 @@ def cost(**given: Any) -> None:
     Each statement is compared with its plan without each rule, its compiled form, and equivalent spellings. One that
     takes over ten times as long as another is reported, once for each cause, as a script with both plans. It judges by
     processor time, so run it on a quiet machine.
+
+    Searches along chains and joins without an equality also run on a graph and on one four times as large. They are
+    reported if their time or memory grows over twice as fast as their input, their result and their best spelling.
     """
     from memoradb.fuzz.cost.campaign import cost as campaign
 
