@@ -31,6 +31,7 @@ from bench.mixed import items, overlap
 from bench.mixed import run as mixed
 from bench.mixed.peers import versions as server_versions
 from bench.parts import PEER_PACKAGES, ROOT, require_peers
+from bench.paths import linked_list
 from bench.paths import run as paths
 from bench.public.comparing import ratio
 from bench.public.run import ENGINES
@@ -92,6 +93,7 @@ PEERS: Final = {
     "updates": updates.PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
+    "linked-list": PEER_PACKAGES,
     **beside.PEERS,
 }
 """The packages that each table compares MemoraDB with."""
@@ -259,6 +261,7 @@ def main() -> None:
         "twins": twins.table,
         "sets": lambda: sets.table(options.packages),
         "paths": paths.table,
+        "linked-list": linked_list.table,
         "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),
         "reports": lambda: mixed.table("reports", options.stores, options.servers, options.against),
         "chatbot": lambda: mixed.table("chatbot", options.stores, options.servers, options.against),

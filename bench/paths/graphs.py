@@ -38,6 +38,11 @@ def chains(count: int) -> Pairs:
     return [(node - 1, node) for node in range(count) if node % (count // CHAINS)]
 
 
+def chain(count: int) -> Pairs:
+    """Return a single linked list."""
+    return [(node - 1, node) for node in range(1, count)]
+
+
 def components(count: int) -> Pairs:
     """Return triangles, each with a fourth node that hangs from it."""
     pairs = []

@@ -2,9 +2,11 @@
 
     make bench-paths [AGAINST=COMMIT] [ONLY='tree+from all+ends,reported'] [ROUNDS=5]
     python -m bench paths --profile --only 'forest / from all / ends * / unrelated'
+    python -m bench paths --linked-list
 
-A cell is named ``shape / starts / statement / variant``. The variants add a million unrelated nodes, add self-loops, or
-have ten times the nodes. Times are milliseconds of processor time, with those of the other commit in parentheses. The
+A cell is named ``shape / starts / statement / variant``. The variants add a million unrelated nodes, add self-loops,
+have ten times the nodes, or join the chains into one that is twenty times as deep.
+Times are milliseconds of processor time, with those of the other commit in parentheses. The
 cells that miss an aim are listed at the end. If the other commit is far slower in a plain cell, it skips the variants.
 
 Graphs are cached under ``.cache``. This command only prints; ``make bench-manual ONLY=paths`` saves a few lines.
@@ -22,10 +24,12 @@ from typing import Final
 from bench.against.commits import resolved
 from bench.against.runner import Runner, Stores
 from bench.against.versions import CHECKOUT, ONLY_HELP, SKIPPED, Time, Versions, is_chosen, originals_of
-from bench.manual.pages import Table
+from bench.manual.pages import Table, show
 from bench.report import ROUNDS
 
+from . import linked_list
 from . import table as paths
+from .graphs import CHAINS
 from .table import ACYCLIC, NODES, UNRELATED, VARIANTS, Line
 
 LIMIT_SECONDS: Final = 1.5
@@ -35,6 +39,8 @@ SHOWN: Final = (
     "tree / from all / ends *2..",
     "forest / from thousands / ends *1..2 undirected",
     "forest / from thousands / ANY SHORTEST",
+    "chains / from one / ends *",
+    "chains / from one / count *",
     "chains / from thousands / shortestPath",
     "components / from all / cycles *",
     "dense / from one / ends *2..",
@@ -112,6 +118,8 @@ def misses(lines: Sequence[Line], times: Times, commit: str) -> dict[str, list[s
                 check("Self-loops at most double the time, plus 5 ms", cell, plain, 2, 5)
             if variant == "tenfold" and graph.shape in ACYCLIC:
                 check("Without cycles, ten times the nodes take at most 15 times as long", cell, plain, 15)
+            if variant == "deep":
+                check("Time grows at most in proportion to depth, plus 5 ms", cell, plain, 1.5 * CHAINS, 5)
             if commit:
                 # A variant is no easier than its plain graph, whose time therefore stands in for a skipped one.
                 theirs = times[line.cell_name("plain") if times[cell][commit] == SKIPPED else cell][commit]
@@ -159,7 +167,8 @@ def table() -> Table:
         times = measure(lines, versions, "")
     rows: Table = [["Graph / starts / statement", *(f"{variant.capitalize()}, ms" for variant in VARIANTS)]]
     for line in lines:
-        rows.append([f"`{line.name}`", *(times[line.cell_name(variant)][CHECKOUT] for variant in VARIANTS)])
+        cells = (times[line.cell_name(variant)][CHECKOUT] if variant in line.graphs else "" for variant in VARIANTS)
+        rows.append([f"`{line.name}`", *cells])
     return rows
 
 
@@ -172,7 +181,11 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, default=NODES, help="the size of a plain graph, at least 200")
     parser.add_argument("--unrelated", type=int, default=UNRELATED, help="the number of unrelated nodes")
     parser.add_argument("--profile", action="store_true", help="print the plan and the costliest functions of cells")
+    parser.add_argument("--linked-list", action="store_true", help="walk one long list, beside other databases")
     options = parser.parse_args()
+    if options.linked_list:
+        show(linked_list.table(rounds=options.rounds))
+        return None
     sizes = {"nodes": options.nodes, "unrelated": options.unrelated}
     lines = chosen(options.only, **sizes)
     if options.profile:

@@ -24,7 +24,7 @@ from .graphs import Graph
 NODES: Final = 4_000
 """The size of a plain graph. The dense one has a twentieth of it."""
 UNRELATED: Final = 1_000_000
-VARIANTS: Final = ("plain", "unrelated", "one loop", "five loops", "tenfold")
+VARIANTS: Final = ("plain", "unrelated", "one loop", "five loops", "tenfold", "deep")
 ACYCLIC: Final = (graphs.tree, graphs.hierarchy, graphs.forest, graphs.chains, graphs.threads)
 
 
@@ -108,6 +108,7 @@ def _variants(plain: Graph, unrelated: int, *names: str) -> dict[str, Graph]:
         "one loop": replace(plain, loops=1),
         "five loops": replace(plain, loops=5),
         "tenfold": replace(plain, nodes=10 * plain.nodes),
+        "deep": replace(plain, shape=graphs.chain),
     }
     return {name: variants[name] for name in ("plain", *names)}
 
@@ -130,6 +131,8 @@ def lines(nodes: int = NODES, unrelated: int = UNRELATED) -> Iterator[Line]:
             variants = _variants(plain, unrelated, *VARIANTS)
             if is_dense and start != "one":
                 del variants["tenfold"]  # each start reaches all nodes, so the answer grows a hundredfold
+            if shape is not graphs.chains:
+                del variants["deep"]
             yield Line(f"{shape.__name__} / from {start} / {name}", f"{match} {statement.text}", variants)
 
 

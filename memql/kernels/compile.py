@@ -599,7 +599,7 @@ def kernel_names() -> tuple[str, ...]:
 
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
     names = dict.fromkeys(name for table in tables for name in table)
-    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING, lists.BY_ITEM)
+    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING, lists.BY_ITEM, paths.DEEP_PATHS)
 
 
 def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False) -> Evaluator:

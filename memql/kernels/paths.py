@@ -18,6 +18,7 @@ from memoradb.core.columns import (
     RaggedColumn,
     TypedColumn,
     node_column,
+    ragged_positions,
     relationship_column,
 )
 from memoradb.core.values import PathRef, Value
@@ -26,6 +27,9 @@ from .boolean import Evaluator
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+DEEP_PATHS = "deep paths"
+"""The name in ``Context.kernels_off`` that disables the loops of ``exec.paths.deep``."""
 
 
 def path_of(elements: tuple[str, ...]) -> Evaluator:
@@ -106,17 +110,19 @@ class _Walk:
 
     def follow(self, hops: RaggedColumn, live: IntArray | None) -> None:
         """Append a list of relationships to each live path, looking up the opposite endpoint at every hop."""
-        starts, counts = hops.offsets[:-1], np.diff(hops.offsets)
-        slots = _slots(hops.child)
-        rows, hop = self._row if live is None else live, 0
-        while True:
-            rows = rows.compress(counts.take(rows) > hop)
-            if not len(rows):
-                return
-            taken = slots.take(starts.take(rows) + hop)
-            sources, targets = self._context.view.endpoints(taken)
-            self._put(rows, taken, np.where(sources == self.here.take(rows), targets, sources))
-            hop += 1
+        rows = self._row if live is None else live
+        offsets, inner = ragged_positions(hops.offsets, rows)
+        counts = np.diff(offsets)
+        slots = _slots(hops.child).take(inner)
+        # A hop swaps one endpoint for the other, so a running XOR of both follows all hops at once, however many.
+        swaps = np.zeros(len(slots) + 1, np.int64)
+        np.bitwise_xor.accumulate(np.bitwise_xor(*self._context.view.endpoints(slots)), out=swaps[1:])
+        before = self.here.take(rows) ^ swaps.take(offsets[:-1])
+        places = (self._place.take(rows) - offsets[:-1]).repeat(counts) + np.arange(len(slots))
+        self._relationships[places] = slots
+        self._nodes[places + (rows + 1).repeat(counts)] = before.repeat(counts) ^ swaps[1:]
+        self._place[rows] += counts
+        self.here[rows] = before ^ swaps.take(offsets[1:])
 
     def _put(self, rows: IntArray, slots: IntArray, ends: IntArray) -> None:
         places = self._place.take(rows)

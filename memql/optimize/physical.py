@@ -397,7 +397,8 @@ class PhysicalPlanner:
         if joined is not source:
             estimate = Estimate(estimate.rows, _cost(source))
             source = joined.with_fields(estimate=estimate)
-        return Filter(source, expression(predicate), live=required, estimate=estimate)
+        test = expression(predicate)
+        return Filter(source.below_filter(test), test, live=required, estimate=estimate)
 
     def _projection(self, node: nodes.Projection, required: frozenset[str], context: PlanContext) -> Operator:
         # Unused items are never evaluated, even if they would fail: `WITH 1 / 0 AS x RETURN 1` succeeds.

@@ -314,6 +314,7 @@ class _Match:
 
     def _filter(self, input: Operator, terms: Sequence[Expr], lenient: bool, live: frozenset[str]) -> Filter:
         test = self._expression(conjunction(tuple(terms)))
+        input = input.below_filter(test)
         if lenient:
             return Filter(input, test, lenient, live, self._attempt(terms))
         repeats = dict.fromkeys(attempt for term in terms for attempt in self._attempts.get(id(term), ()))

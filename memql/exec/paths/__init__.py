@@ -9,8 +9,8 @@ A repeated relationship has three operators, by what the query reads. The first 
 
 - ``reach``: its distinct ends and their lengths, with ``breadth_first``, ``closed_trails`` and ``witnessed``.
 - ``var_expand``: all its trails or their number, with ``trails`` and ``meeting``. ``length_bound`` stops it early.
-- ``path_search``: its shortest paths, with ``automaton``, ``distances`` and ``selection``. It also matches path modes
-  and repeated chains.
+- ``path_search``: its shortest paths, with ``automaton``, ``distances``, ``selection`` and
+  ``long_walks``. It also matches path modes and repeated chains.
 - They share ``hops``, ``bidirectional``, ``components`` and ``gathering``. Their searches advance in
-  ``groups``, and keep their state in ``runtime.sparse_array``.
+  ``groups``, and keep their state in ``runtime.sparse_array``. Deep searches go on in the loops of ``deep``.
 """

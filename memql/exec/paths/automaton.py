@@ -7,6 +7,7 @@ loop that may be taken three times. One move matches a whole step, so its predic
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import chain
 from math import inf
 
 import numpy as np
@@ -15,6 +16,7 @@ from msgspec.structs import replace
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray, node_column, relationship_column
+from memoradb.storage.view import Direction
 
 from ...kernels.compile import compile_predicate
 from ...plan.expr import TRUE, free_variables
@@ -22,6 +24,7 @@ from ...plan.nodes import PathStep
 from ...syntax.ast_pattern import PathMode
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
+from . import deep
 from .trails import chunk_rows
 
 
@@ -42,6 +45,13 @@ class Walks(Struct, frozen=True):
         """Create an empty walk at each node."""
         origin = np.arange(len(nodes)) if origin is None else origin
         return Walks(origin, nodes[:, None], np.zeros((len(nodes), 0), np.int64))
+
+    @staticmethod
+    def along(origin: IntArray, starts: IntArray, relationships: IntArray, context: Context) -> Walks:
+        """Find the nodes of paths. Each hop leads to the one of its two endpoints that it does not come from."""
+        both = np.bitwise_xor(*context.view.endpoints(relationships.reshape(-1))).reshape(relationships.shape)
+        nodes = np.bitwise_xor.accumulate(np.column_stack((starts, both)), 1)
+        return Walks(origin, nodes, relationships, entered=(0, relationships.shape[1]))
 
     def __len__(self) -> int:
         return len(self.origin)
@@ -77,6 +87,14 @@ class Transition:
         self._step = step
         self._flipped = flipped
         self._holds = None if step.predicate == TRUE else compile_predicate(step.predicate)
+        self.is_trivial = not step.hops and self._holds is None
+        """Whether every node matches, without a hop."""
+
+    def ways(self, backwards: bool) -> list[tuple[tuple[str, ...] | None, Direction]]:
+        """Return the types and the direction of each hop, in the order in which a search takes them."""
+        if backwards == self._flipped:
+            return [(hop.types or None, hop.direction) for hop in self._step.hops]
+        return [(hop.types or None, hop.direction.reversed) for hop in reversed(self._step.hops)]
 
     def moves(
         self, nodes: IntArray, batch: Batch, rows: IntArray, context: Context, backwards: bool = False
@@ -84,10 +102,11 @@ class Transition:
         """Yield the matches that start at ``nodes``, each of which belongs to one of the ``rows`` of ``batch``."""
         order = -1 if backwards != self._flipped else 1
         names, hops = self._step.nodes[::order], self._step.hops[::order]
+        ways = self.ways(backwards)
 
         def longer(walks: Walks) -> Iterator[Walks]:
-            hop, ends = hops[walks.length], np.ascontiguousarray(walks.nodes[:, -1])
-            types, direction = hop.types or None, hop.direction if order == 1 else hop.direction.reversed
+            ends = np.ascontiguousarray(walks.nodes[:, -1])
+            types, direction = ways[walks.length]
             for start, stop in degree_slices(context.view.degrees(ends, types, direction), context.expand_rows_max):
                 context.check()
                 found = context.view.expand(ends[start:stop], types, direction)
@@ -110,22 +129,38 @@ class Transition:
 
 
 def depth_first(
-    first: Walks, longer: Callable[[Walks], Iterator[Walks]], is_whole: Callable[[Walks], bool], context: Context
+    first: Walks,
+    longer: Callable[[Walks], Iterator[Walks]],
+    is_whole: Callable[[Walks], bool],
+    context: Context,
+    in_loop: Callable[[Walks, int], Iterator[Walks] | None] | None = None,
 ) -> Iterator[Walks]:
-    """Extend chunks of walks until they are whole. Memory is bounded by depth times chunk size."""
-    stack = [(first.pieces(context), 0)]
+    """Extend chunks of walks until they are whole. Memory is bounded by depth times chunk size.
+
+    ``in_loop`` may replace ``longer``. It also gets the length from which the walks were extended.
+    """
+    stack = [(first.pieces(context), 0, 0)]
     with context.held() as memory:
         while stack:
             context.check()
-            chunks, held = stack[-1]
+            chunks, held, before = stack[-1]
             walks = next(chunks, None)
             if walks is None:
                 stack.pop()
             elif is_whole(walks):
                 yield walks
             else:
+                extensions = None if in_loop is None else in_loop(walks, before)
+                if walks.length >= deep.DEPTH_MIN:
+                    # If each level of a deep search stayed on the stack, memory would be quadratic.
+                    following = next(chunks, None)
+                    stack.pop()
+                    if following is None:
+                        held = stack[-1][1] if stack else 0
+                    else:
+                        stack.append((chain((following,), chunks), held, before))
                 memory.keep_only(held + walks.bytes)
-                stack.append((longer(walks), held + walks.bytes))
+                stack.append((extensions or longer(walks), held + walks.bytes, walks.length))
 
 
 class Automaton:
@@ -152,6 +187,10 @@ class Automaton:
             self.longest = -1 if high < low or self.longest < 0 else self.longest + high * transition.length
             self.reads |= transition.reads
         self.final = len(self.transitions)
+
+    def ways(self, backwards: bool) -> set[tuple[tuple[str, ...] | None, Direction]]:
+        """Return the types and the direction of the hops of all loops."""
+        return {way for transition, _ in self.loops.values() for way in transition.ways(backwards)}
 
     def accepts(self, walks: Walks) -> bool:
         """Return whether the walks have matched all steps."""

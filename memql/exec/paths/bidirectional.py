@@ -8,6 +8,7 @@ exactly one of these meeting nodes. Paths are reconstructed level by level in ch
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from math import inf
 from typing import Literal, TypeAlias
 
@@ -19,22 +20,28 @@ from memoradb.core.columns import BoolArray, IntArray
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
+from . import deep
 from .groups import FIRST_SEARCHES, Group, groups
 from .hops import Hops
+from .trails import chunk_rows
 
 Wanted: TypeAlias = Literal["length", "one", "all"]
 """What is wanted of the shortest paths of each pair."""
 
 _Partial: TypeAlias = tuple[IntArray, IntArray, IntArray]
-"""Partly reconstructed paths: the keys at which they are and at which they met, and a matrix of their hops."""
+"""Partly reconstructed paths: the keys at which they are, the position of each one's parent, and their new hops."""
 
 
 class _Level(Struct, frozen=True):
-    """The predecessor edges of one level: ``relationship`` leads from the key ``origin`` to ``key``. Sorted by key."""
+    """The predecessor edges of one level: ``relationship`` leads from the key ``origin`` to ``key``. Sorted by key.
+
+    A stride has the edges of ``depth`` levels together.
+    """
 
     key: IntArray
     origin: IntArray
     relationship: IntArray
+    depth: int = 1
 
 
 class _Side:
@@ -62,8 +69,34 @@ class _Side:
         if len(kept := is_open.take(self.pairs).nonzero()[0]) < len(self.pairs):
             self._move_to(self.frontier.take(kept))
 
-    def advance(self) -> None:
-        """Advance the frontier by one level."""
+    def advance(self, other: _Side, high: int | None) -> None:
+        """Advance the frontier, but not past the first level that meets ``other``, or a total depth of ``high``."""
+        is_narrow = deep.is_narrow(self.depth, len(self.frontier), self._hops.context)
+        if not is_narrow or not self._stride(other, None if high is None else high - other.depth):
+            self._step()
+
+    def _stride(self, other: _Side, high: int | None) -> bool:
+        group = self._group
+        self._hops.context.check()
+        frontier = deep.visits_of(self.pairs, self._nodes)
+        is_visited = group.reader(self.visited)
+        stride = deep.levels(self._hops.follow, frontier, is_visited, self.depth, high, group.reader(other.visited))
+        if stride is None:
+            return False
+        if self._wanted != "all":
+            stride = stride.firsts()
+        keys = group.keys(*deep.unpacked(stride.visit))
+        self.visited.put(keys, 1)
+        if self._wanted != "length":
+            group.hold(3 * keys.nbytes)
+            origins = group.keys(*deep.unpacked(stride.origin))
+            self.levels.append(_sorted_level([(keys, origins, stride.relationship)], stride.count))
+        self.depth += stride.count
+        self._expanded += len(self.frontier) + stride.last.start
+        self._move_to(distinct(keys[stride.last]))
+        return True
+
+    def _step(self) -> None:
         group, size = self._group, self._hops.context.expand_rows_max
         reached: list[IntArray] = [self.frontier[:0]]
         edges: list[tuple[IntArray, IntArray, IntArray]] = []
@@ -86,10 +119,10 @@ class _Side:
         self._move_to(reached[-1] if len(reached) <= 2 else np.concatenate(reached))
 
 
-def _sorted_level(edges: list[tuple[IntArray, IntArray, IntArray]]) -> _Level:
+def _sorted_level(edges: list[tuple[IntArray, IntArray, IntArray]], depth: int = 1) -> _Level:
     keys, origins, relationships = map(np.concatenate, zip(*edges, strict=True))
     order = keys.argsort(kind="stable")
-    return _Level(keys.take(order), origins.take(order), relationships.take(order))
+    return _Level(keys.take(order), origins.take(order), relationships.take(order), depth)
 
 
 class Meetings(Struct, frozen=True):
@@ -109,34 +142,78 @@ class Meetings(Struct, frozen=True):
     def paths(self, context: Context) -> Iterator[tuple[IntArray, IntArray]]:
         """Yield rows and a matrix with the relationships of a path for each, from the meeting node to both ends."""
         levels, middle = [*reversed(self.before), *reversed(self.after)], len(self.before)
-        stack: list[Iterator[_Partial]] = [iter(((self.keys, self.keys, np.zeros((len(self.keys), 0), np.int64)),))]
-        while stack:
-            context.check()
-            part = next(stack[-1], None)
-            if part is None:
-                stack.pop()
-            elif len(stack) > len(levels):
-                _, met, hops = part
-                in_order = np.concatenate((hops[:, :middle][:, ::-1], hops[:, middle:]), 1)
-                yield met // self.group.top + self.group.first, in_order
+        size = chunk_rows(self.length, context)
+        stack: list[Iterator[_Partial]] = []
+        parts: list[_Partial] = []
+        """The current chunk of each iterator on the stack."""
+        here = self.keys
+        while True:
+            if len(parts) == middle:  # the second half starts at the meeting node again
+                here = self.keys.take(_ancestors(parts, len(here))[0])
+            if len(parts) == len(levels):
+                met, hops = _ancestors(parts, len(here))
+                halves = [*(part[:, ::-1] for part in reversed(hops[:middle])), *hops[middle:]]
+                yield self.rows.take(met), np.concatenate(halves, 1)
             else:
-                here, met, hops = part
-                stack.append(
-                    _steps(met if len(stack) == middle + 1 else here, met, hops, levels[len(stack) - 1], context)
-                )
+                level = levels[len(parts)]
+                stack.append((_steps if level.depth == 1 else _strides)(here, level, size))
+            part = None
+            while stack and (part := next(stack[-1], None)) is None:
+                stack.pop()
+            if part is None:
+                return
+            context.check()
+            parts[len(stack) - 1 :] = [part]
+            here = part[0]
 
 
-def _steps(here: IntArray, met: IntArray, hops: IntArray, level: _Level, context: Context) -> Iterator[_Partial]:
+def _ancestors(parts: list[_Partial], count: int) -> tuple[IntArray, list[IntArray]]:
+    """Return for the ``count`` paths of the last chunk the position of their meeting key, and their hops by chunk."""
+    positions = np.arange(count)
+    hops: list[IntArray] = []
+    for _, parents, relationships in reversed(parts):
+        hops.append(relationships.take(positions, axis=0))
+        positions = parents.take(positions)
+    return positions, hops[::-1]
+
+
+def _steps(here: IntArray, level: _Level, size: int) -> Iterator[_Partial]:
     """Extend each partial path by every predecessor edge in ``level``."""
     first = level.key.searchsorted(here, "left")
     counts = level.key.searchsorted(here, "right") - first
-    for start, stop in degree_slices(counts, context.expand_rows_max):
+    for start, stop in degree_slices(counts, size):
         some = counts[start:stop]
         total = some.cumsum()
         rows = np.arange(start, stop).repeat(some)
         ways = (first[start:stop] - (total - some)).repeat(some) + np.arange(int(total[-1]))
-        longer = np.concatenate([hops.take(rows, axis=0), level.relationship.take(ways)[:, None]], axis=1)
-        yield level.origin.take(ways), met.take(rows), longer
+        yield level.origin.take(ways), rows, level.relationship.take(ways)[:, None]
+
+
+def _strides(here: IntArray, level: _Level, size: int) -> Iterator[_Partial]:
+    """Extend each partial path by every sequence of predecessor edges through a stride."""
+    firsts = level.key.searchsorted(level.origin, "left").tolist()
+    stops = level.key.searchsorted(level.origin, "right").tolist()
+
+    def sequences() -> Iterator[list[int]]:
+        """Yield the position of a partial path, followed by edges."""
+        for row, key in enumerate(here.tolist()):
+            edges = [row]
+            stack = [iter(range(level.key.searchsorted(key, "left"), level.key.searchsorted(key, "right")))]
+            while stack:
+                edge = next(stack[-1], None)
+                if edge is None:
+                    stack.pop()
+                    edges.pop()
+                elif len(stack) == level.depth:
+                    yield [*edges, edge]
+                else:
+                    edges.append(edge)
+                    stack.append(iter(range(firsts[edge], stops[edge])))
+
+    found = sequences()
+    while chunk := list(islice(found, size)):
+        matrix = np.array(chunk)
+        yield level.origin.take(matrix[:, -1]), matrix[:, 0], level.relationship.take(matrix[:, 1:])
 
 
 def shared_work(hops: Hops, shareable: Sequence[IntArray]) -> float:
@@ -181,7 +258,7 @@ class Bidirectional:
         after = _Side(hops.reversed(), group, self._targets[rows], self._wanted)
         while len(before.frontier) and len(after.frontier) and before.depth + after.depth != self._high:
             side, other = (before, after) if before.work <= after.work else (after, before)
-            side.advance()
+            side.advance(other, self._high)
             keys = side.frontier.compress(other.visited.take(side.frontier))
             if len(keys):
                 if self._wanted != "all":

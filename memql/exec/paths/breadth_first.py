@@ -14,13 +14,21 @@ from numpy.typing import NDArray
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.view import Direction
 
+from ..runtime.sparse_array import SparseArray
 from ..runtime.traversal import degree_slices
+from . import deep
 from .closed_trails import closed_trails
 from .groups import Group
 from .hops import Hops
 
-Found: TypeAlias = tuple[IntArray, IntArray, int]
-"""Parallel arrays of search numbers and the node slots that those searches reached, and the number of hops."""
+Found: TypeAlias = tuple[IntArray, IntArray, IntArray | int]
+"""Parallel arrays of search numbers and the node slots that those searches reached, and the hops to each or to all."""
+
+
+def some_found(found: Found, kept: IntArray) -> Found:
+    """Return the ends at the positions ``kept``."""
+    number, nodes, lengths = found
+    return number.take(kept), nodes.take(kept), lengths if isinstance(lengths, int) else lengths.take(kept)
 
 
 class Searches:
@@ -52,6 +60,21 @@ class Searches:
         if self._finished is not None:
             keys = keys.compress(~self._finished.take(keys // self._group.top))
         return keys if self.is_wanted is None else keys.compress(self.is_wanted(keys))
+
+    def _stride(
+        self, follow: deep.Follow, number: IntArray, nodes: IntArray, visited: SparseArray, length: int
+    ) -> deep.Levels | None:
+        """Advance the running searches by several levels if possible, and return one hop to each new visit."""
+        self._hops.context.check()
+        frontier = deep.visits_of(number, nodes)
+        if self._finished is not None:
+            frontier = frontier.compress(~self._finished.take(number))
+        stride = deep.levels(follow, frontier, self._group.reader(visited), length, self._high)
+        if stride is None:
+            return None
+        self.looked_at += stride.examined
+        visited.put(self._group.keys(*deep.unpacked(stride.visit)), 1)
+        return stride.firsts()
 
     def _by_length(self, keys: IntArray, lengths: IntArray) -> Iterator[Found]:
         """Yield the keys whose length is positive."""
@@ -88,6 +111,14 @@ class BreadthFirst(Searches):
             yield number, nodes, 0
         length = 0
         while len(nodes) and length != self._high:
+            if deep.is_narrow(length, len(nodes), self._hops.context) and (
+                stride := self._stride(self._hops.follow, number, nodes, visited, length)
+            ):
+                number, nodes = deep.unpacked(stride.visit)
+                yield number, nodes, length + stride.depth
+                number, nodes = number[stride.last], nodes[stride.last]
+                length += stride.count
+                continue
             length += 1
             reached: list[tuple[IntArray, IntArray]] = []
             for keys in self._neighbours(number, nodes):

@@ -11,6 +11,7 @@ import numpy as np
 
 from memoradb.core.columns import IntArray
 
+from . import deep
 from .groups import Group
 from .hops import Hops
 
@@ -23,8 +24,25 @@ def closed_trails(hops: Hops, group: Group, starts: IntArray, high: int | None) 
     rows, nodes, branches, length = np.arange(len(starts)), starts, starts, 0
     # Any cycle found from this level on has more than 2 * length relationships.
     while len(kept := np.flatnonzero(2 * length + 1 < shortest.take(rows))):
-        length += 1
         rows, nodes, branches = rows.take(kept), nodes.take(kept), branches.take(kept)
+        lengths = np.full(len(rows), length + 1)
+        # The start has no tag, so a stride must begin beyond its neighbours.
+        if length > 1 and deep.is_narrow(length, len(rows), hops.context):
+            frontier = deep.visits_of(rows, nodes)
+            if stride := deep.levels(hops.follow, frontier, group.reader(tags), length, (high + 1) // 2):
+                # Tag the levels that the stride has expanded. The step below then examines them all at once.
+                stride = stride.firsts()
+                inner = slice(stride.last.start)
+                more_rows, more_nodes = deep.unpacked(stride.visit[inner])
+                depths = length + stride.depth[inner]
+                more_branches = branches.take(stride.roots(frontier)[inner])
+                tags.put(group.keys(more_rows, more_nodes), depths << 32 | more_branches)
+                rows = np.concatenate((rows, more_rows))
+                nodes = np.concatenate((nodes, more_nodes))
+                branches = np.concatenate((branches, more_branches))
+                lengths = np.concatenate((lengths, depths + 1))
+                length += stride.count - 1
+        length += 1
         reached = [(nodes[:0], nodes[:0])]
         for moves in hops.moves(nodes, rows):
             owners = rows.take(moves.source_position)
@@ -41,7 +59,8 @@ def closed_trails(hops: Hops, group: Group, starts: IntArray, high: int | None) 
             if len(fresh) < len(far):
                 found = tags.take(far)
                 closing = np.flatnonzero(found & 0xFFFFFFFF != mine)
-                np.minimum.at(shortest, owners.take(closing), length + (found.take(closing) >> 32))
+                near = lengths.take(moves.source_position.take(onward.take(closing)))
+                np.minimum.at(shortest, owners.take(closing), near + (found.take(closing) >> 32))
         keys, branches = map(np.concatenate, zip(*reached, strict=True))
         rows, nodes = group.visits(keys)
     return np.where(shortest <= high, shortest, 0)

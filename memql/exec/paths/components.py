@@ -12,6 +12,7 @@ from memoradb.core.columns import IntArray
 from memoradb.storage.view import Direction
 
 from ..runtime.sparse_array import SparseArray
+from . import deep
 from .hops import Hops
 
 CYCLES_MANY: Final = 1_024
@@ -44,6 +45,11 @@ def _reachable_hops(hops: Hops, nodes: IntArray, high: int | None) -> tuple[IntA
     length = 0
     with hops.context.held() as memory:
         while len(nodes) and length != high:
+            is_narrow = deep.is_narrow(length, len(nodes), hops.context)
+            if is_narrow and (stride := deep.levels(hops.follow, nodes, visited.reader(), length, high)):
+                # The step below expands all levels of the stride at once.
+                nodes = np.concatenate((nodes, visited.add(stride.visit[: stride.last.start])))
+                length += stride.count - 1
             length += 1
             reached = [nodes[:0]]
             for moves in hops.moves(nodes, np.zeros(len(nodes), np.int64)):

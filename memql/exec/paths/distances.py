@@ -6,6 +6,9 @@ runs at once.
 
 from __future__ import annotations
 
+import heapq
+from collections import defaultdict
+from collections.abc import Callable
 from math import inf
 
 import numpy as np
@@ -17,8 +20,10 @@ from memoradb.core.columns import BoolArray, IntArray
 
 from ..runtime.context import Context
 from ..runtime.sparse_array import SparseArray
+from . import deep
 from .automaton import Automaton, Walks
 from .groups import Group
+from .long_walks import SingleMoves
 from .trails import UNREACHABLE
 
 
@@ -44,6 +49,7 @@ class Distances:
         """For each state and key, UNREACHABLE minus the distance."""
         self._loops: dict[int, SparseArray] = {}
         """The same for the fewest loops, in the states whose loop is bounded."""
+        self._single_moves = SingleMoves(automaton, batch, context, backwards=True)
         self._starts = [np.zeros(0, np.int64)]
         self._waiting: dict[tuple[int, int, int], list[IntArray]] = {}
         """The keys to visit, by (distance, negated state, loops), which is also the order of the visits."""
@@ -59,6 +65,12 @@ class Distances:
             return np.full(len(keys), self._radius, np.int64)
         return np.minimum(UNREACHABLE - self._known[state].take(keys).astype(np.int64), self._radius)
 
+    def reader(self) -> Callable[[int, int], int]:
+        """Return the form of ``of`` for a state and a single visit. It is valid until the search goes on."""
+        readers = {state: self.group.reader(known) for state, known in self._known.items()}
+        radius = self._radius
+        return lambda state, visit: min(UNREACHABLE - readers[state](visit), radius) if state in readers else radius
+
     def starts(self) -> IntArray:
         """Finish the search and return the keys from which the whole pattern can be walked."""
         self.grow(UNREACHABLE)
@@ -67,12 +79,15 @@ class Distances:
     def reach(self, state: int, keys: IntArray) -> None:
         """Search until the distances of ``keys`` are exact."""
         while self._waiting and self.of(state, keys).max() >= self._radius:
-            self.grow(self._radius + 1)
+            if not self._stride(UNREACHABLE):
+                self.grow(self._radius + 1)
 
     def grow(self, radius: int) -> None:
         """Search until all distances below ``radius`` are exact."""
         automaton = self.automaton
         while self._radius < radius:
+            if self._stride(radius):
+                continue
             distance, negated, loops = first = min(self._waiting)
             state = -negated
             keys = self._visit(state, loops, distance, self._waiting.pop(first))
@@ -88,6 +103,86 @@ class Distances:
                     if len(found := self._unvisited(following, count, found)):
                         self._wait((distance + moves.length, -following, count), found)
 
+    def _stride(self, radius: int) -> bool:
+        """Do what ``grow`` does visit by visit, if the search is deep and narrow. Return whether it has advanced."""
+        automaton, group, depth = self.automaton, self.group, self._radius
+        if self._prefix is not None or depth < deep.DEPTH_MIN:
+            return False
+        if not deep.is_narrow(
+            depth, sum(len(keys) for parts in self._waiting.values() for keys in parts), self._context
+        ):
+            return False
+        self._context.check()
+        heap: list[tuple[int, int, int, int]] = []
+        for order, parts in self._waiting.items():
+            heap += [(*order, visit) for visit in deep.visits_of(*group.visits(np.concatenate(parts))).tolist()]
+        heapq.heapify(heap)
+        waiting_bytes = 8 * len(heap)
+        known = {state: group.reader(array) for state, array in (self._known | self._loops).items()}
+        arrivals: dict[int, dict[int, tuple[int, int]]] = defaultdict(dict)
+        """By state and visit, the least distance and the fewest loops."""
+
+        def is_new(state: int, loops: int, visit: int) -> bool:
+            if visit in arrivals[state]:
+                return loops < arrivals[state][visit][1]
+            entry = known[state](visit) if state in known else 0
+            return entry < UNREACHABLE - loops if state in self._loops else not entry
+
+        def successors(distance: int, state: int, loops: int, visit: int) -> list[tuple[int, int, int, int]] | None:
+            found: list[tuple[int, int, int, int]] = []
+            for transition, following in automaton.exits(state, loops, True):
+                moves = self._single_moves.of(transition, visit, deep.HUB_HOPS)
+                if moves is None:
+                    return None
+                count = loops + 1 if following == state and automaton.loops[state][1] != inf else 0
+                for nodes, _ in moves:
+                    end = visit & ~deep.NODE_MASK | nodes[-1]
+                    if is_new(following, count, end):
+                        found.append((distance + transition.length, -following, count, end))
+            return found
+
+        steps = 0
+        stop = min(radius, 2 * depth)
+        while 0 < len(heap) <= 2 * deep.FRONTIER_MAX and heap[0][0] < stop and steps < deep.STRIDE_HOPS:
+            distance, negated, loops, visit = heap[0]
+            state = -negated
+            found: list[tuple[int, int, int, int]] | None = []
+            if is_new(state, loops, visit):
+                if (found := successors(distance, state, loops, visit)) is None:
+                    break
+                arrivals[state][visit] = arrivals[state].get(visit, (distance,))[0], loops
+            heapq.heappop(heap)
+            for entry in found:
+                heapq.heappush(heap, entry)
+            steps += 1
+        if not steps:
+            return False
+        group.hold(-waiting_bytes)
+        self._waiting = {}
+        for distance, negated, loops, visit in heap:
+            self._wait((distance, negated, loops), group.keys(*deep.unpacked(np.array([visit]))))
+        for state, reached in arrivals.items():
+            if reached:
+                self._record(state, reached)
+        return True
+
+    def _record(self, state: int, arrivals: dict[int, tuple[int, int]]) -> None:
+        """Store the distance and the loops of some new visits."""
+        keys = self.group.keys(*deep.unpacked(np.array(list(arrivals))))
+        distances, loops = (UNREACHABLE - np.array(list(arrivals.values()), np.int32)).T
+        self._allocate(state)
+        self._known[state].claim(keys, distances)
+        if state in self._loops:
+            self._loops[state].put(keys, loops)
+        if not state:
+            self._starts.append(keys)
+
+    def _allocate(self, state: int) -> None:
+        if state not in self._known:
+            self._known[state] = self.group.array(np.int32)
+            if state in self.automaton.loops and self.automaton.loops[state][1] != inf:
+                self._loops[state] = self.group.array(np.int32)
+
     def _wait(self, visit: tuple[int, int, int], keys: IntArray) -> None:
         parts = self._waiting.setdefault(visit, [])
         parts.append(keys)
@@ -99,10 +194,7 @@ class Distances:
 
     def _visit(self, state: int, loops: int, distance: int, parts: list[IntArray]) -> IntArray:
         """Record the arrival at some keys, and return those from which the search must go on."""
-        if state not in self._known:
-            self._known[state] = self.group.array(np.int32)
-            if state in self.automaton.loops and self.automaton.loops[state][1] != inf:
-                self._loops[state] = self.group.array(np.int32)
+        self._allocate(state)
         keys = np.concatenate(parts)
         self.group.hold(-keys.nbytes)
         fresh = self._known[state].claim(keys, np.full(len(keys), UNREACHABLE - distance, np.int32))

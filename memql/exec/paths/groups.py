@@ -10,7 +10,7 @@ the later ones renumber those nodes, so that their state can be dense however la
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Final
 
@@ -23,6 +23,7 @@ from memoradb.core.columns import IntArray
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.sparse_array import SparseArray
+from .deep import NODE_MASK
 
 GROUP_BYTES: Final = 1 << 26
 """The most memory of a group, which also gets at most a quarter of the statement's."""
@@ -64,6 +65,10 @@ class _Numbering:
         """The slot of each number. No node has the number 0."""
         self._numbers = np.zeros(nodes_top, np.int32)
         self._count = 1
+
+    def of_one(self, node: int) -> int:
+        """Return the number of a node, or 0."""
+        return self._numbers.item(node)
 
     def of(self, nodes: IntArray, may_add: bool) -> NDArray[np.int32]:
         """Return the number of each node, or 0. If there are too many to add, set ``is_full``."""
@@ -151,6 +156,15 @@ class Group:
         numbers = keys // self.top
         nodes = keys - numbers * self.top
         return numbers, nodes if self._numbering is None else self._numbering.nodes.take(nodes)
+
+    def reader(self, array: SparseArray) -> Callable[[int], int]:
+        """Return a ``SparseArray.reader`` that takes the visits of ``deep`` instead of keys."""
+        read = array.reader()
+        if self.count == 1:
+            return read
+        top = self.top
+        number_of = int if self._numbering is None else self._numbering.of_one
+        return lambda visit: read((visit >> 32) * top + number_of(visit & NODE_MASK))
 
     def hold(self, bytes: int) -> None:
         """Account for more memory, or for less."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 import numpy as np
 from msgspec import Struct
@@ -26,6 +26,7 @@ from ...plan.expr import Expr, Lenient, free_variables
 from ..runtime.context import Context
 from ..runtime.sparse_array import SparseArray
 from ..runtime.traversal import degree_slices, relationship_conflicts
+from .deep import NODE_MASK, Follow, ReadAhead
 
 
 class HopTest:
@@ -47,7 +48,7 @@ class HopTest:
         return HopTest(Lenient(self._predicate), self.variable, self.ends)
 
 
-class Hops(Struct, frozen=True):
+class Hops(Struct, frozen=True, dict=True):
     """The subgraph in which each row of ``batch`` searches."""
 
     types: tuple[str, ...] | None
@@ -106,6 +107,24 @@ class Hops(Struct, frozen=True):
         size = size or self.context.expand_rows_max
         for start, stop in [(0, 1)] if len(nodes) == 1 else degree_slices(self.degrees(nodes), size):
             yield from self.moves_of_slice(nodes, rows, start, stop, size)
+
+    @cached_property
+    def follow(self) -> Follow:
+        """The form of ``moves`` for single visits."""
+        read = self.context.view.hop_reader(self.types, self.direction)
+        if self.is_filtered:
+            return ReadAhead((read,), replace(self).listed_moves).follow  # a copy, to avoid a reference cycle
+
+        def follow(visit: int, most: int) -> Iterable[tuple[int, int]] | None:
+            hops = read(visit & NODE_MASK, most)
+            return None if hops is None else zip(*hops)  # noqa: B905 (the keyword costs a tenth of a hop)
+
+        return follow
+
+    def listed_moves(self, nodes: IntArray, rows: IntArray) -> Iterator[tuple[IntArray, Iterable[tuple[int, int]]]]:
+        """Yield chunks of ``moves`` as their source positions, and pairs of node and relationship."""
+        for moves in self.moves(nodes, rows):
+            yield moves.source_position, zip(moves.node.tolist(), moves.relationship.tolist(), strict=True)
 
     def moves_of_slice(self, nodes: IntArray, rows: IntArray, start: int, stop: int, size: int) -> Iterator[Neighbours]:
         """Implement ``moves`` for one of the ``degree_slices`` of ``nodes``."""

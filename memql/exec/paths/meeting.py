@@ -3,7 +3,8 @@
 The search holds all *heads*, the trails of i hops from the source, and all *tails*, those of j hops to the target.
 Joining them gives the trails of i + j hops. Each step extends the side with fewer relationships, so results come in
 order of length, and it does not matter which end the planner calls the source. Distances to the opposite end prune
-both sides. Once neither side fits in memory, the tails stay as they are and the heads go on depth-first.
+both sides. Once neither side fits in memory, the tails stay as they are and the heads go on depth-first. They
+also do so once the trails are long, since each step copies them.
 """
 
 from __future__ import annotations
@@ -12,22 +13,27 @@ from collections.abc import Generator, Iterator
 from typing import Final
 
 import numpy as np
+from msgspec import Struct
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import BoolArray, IntArray
 
 from ..runtime.sparse_array import SparseArray
 from ..runtime.traversal import degree_slices
+from . import deep
 from .breadth_first import BreadthFirst
 from .groups import Group
 from .hops import Hops
-from .trails import UNREACHABLE, LengthLimit, Trails, chunk_rows, extensions
+from .trails import UNREACHABLE, LengthLimit, Trails, at_least, chunk_rows, extensions
 
 SIDE_CHUNKS: Final = 8
 """The size of one side, in chunks: at most 16 MB of relationships, and this fraction of the memory limit."""
 
 PRUNED_SHARE: Final = 32
 """A step of less than this fraction of a chunk is not pruned; its cost is the overhead of calls, not its trails."""
+
+MEETING_HOPS_MAX: Final = 64
+"""The length from which the heads go on alone. Sides that are so long and still fit in memory hardly branch."""
 
 
 class Meeting:
@@ -72,6 +78,9 @@ class Meeting:
                         return _halves(heads, tails)
                     yield from self._depth_first(heads, tails, to_target)
                     break
+                if heads.length + tails.length >= MEETING_HOPS_MAX and deep.is_enabled(context):
+                    yield from self._depth_first(heads, tails, to_target)
+                    break
                 longer = list(heads.longer(self._hops) if ahead <= behind else tails.longer(self._back))
                 if not longer:
                     break
@@ -93,16 +102,12 @@ class Meeting:
     def _depth_first(self, heads: Trails, tails: Trails, to_target: _Distances) -> Iterator[Trails]:
         to_target.grow(UNREACHABLE)
         limit, table = self._limit, _Table(tails, self._hops)
-
-        def pruned(trails: Trails) -> Trails:
-            trails = limit.within(trails, np.maximum(to_target.of(trails.node), tails.length + 1))
-            if limit.demand is None:
-                return trails
-            return trails.take(to_target.of(trails.node).argsort(kind="stable"))  # the first rows must come early
-
-        for longer in extensions(heads, self._hops, limit, pruned):
-            if longer.length + tails.length >= self._low:
-                for some_heads, some_tails in table.pairs(longer, limit):
+        for longer in extensions(heads, self._hops, limit, _TowardsTails(to_target, tails.length, limit)):
+            longer = at_least(longer, self._low - tails.length)
+            if not isinstance(longer, Trails):
+                longer = longer.where(table.has(longer.node))
+            for chunk in longer.chunks():
+                for some_heads, some_tails in table.pairs(chunk, limit):
                     yield self._whole(some_heads, some_tails)
 
     def _joined(self, heads: Trails, tails: Trails) -> Iterator[Trails]:
@@ -144,6 +149,10 @@ class _Table:
         self._nodes = SparseArray(self._top)
         self._nodes.put(trails.node, 1)
 
+    def has(self, nodes: IntArray) -> BoolArray:
+        """Return a mask of the nodes at which a trail of this side ends."""
+        return self._nodes.take(nodes) != 0
+
     def pairs(self, others: Trails, limit: LengthLimit) -> Iterator[tuple[Trails, Trails]]:
         """Yield aligned chunks of ``others`` and of this side's trails that end at the same node."""
         candidates = np.flatnonzero(self._nodes.take(others.node))
@@ -180,8 +189,9 @@ class _Distances:
         starts = distinct(ends.take(rows))
         with Group(0, 1, hops.context) as group:
             search = BreadthFirst(hops.of_rows(rows).relaxed(), group, starts[:1], 0, high)
-            for _, nodes, self._radius in search.found_from_all(starts):
-                self._known.put(nodes, UNREACHABLE - self._radius)
+            for _, nodes, lengths in search.found_from_all(starts):
+                self._known.put(nodes, UNREACHABLE - lengths)
+                self._radius = int(np.max(lengths, initial=self._radius))
                 yield search.looked_at
         self._radius = UNREACHABLE
 
@@ -194,3 +204,24 @@ class _Distances:
     def of(self, nodes: IntArray) -> IntArray:
         """Return the bound for each node."""
         return np.minimum(UNREACHABLE - self._known.take(nodes).astype(np.int64), self._radius)
+
+    def of_one(self, node: int) -> int:
+        """Return the bound for one node."""
+        return min(UNREACHABLE - self._known.reader()(node), self._radius)
+
+
+class _TowardsTails(Struct, frozen=True):
+    """The ``Guide`` of heads that must meet tails of ``tail_length`` hops."""
+
+    to_target: _Distances
+    tail_length: int
+    limit: LengthLimit
+
+    def pruned(self, trails: Trails) -> Trails:
+        trails = self.limit.within(trails, np.maximum(self.to_target.of(trails.node), self.tail_length + 1))
+        if self.limit.demand is None:
+            return trails
+        return trails.take(self.to_target.of(trails.node).argsort(kind="stable"))  # the first rows must come early
+
+    def remaining(self, node: int) -> int:
+        return max(self.to_target.of_one(node), self.tail_length + 1)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from functools import cache, partial
+from math import inf
 from typing import Final
 
 import numpy as np
@@ -30,12 +31,14 @@ from ...plan.printer import show_path
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import Predicate, with_nodes
+from . import deep
 from .automaton import Automaton, Walks, depth_first
 from .bidirectional import Bidirectional, shared_work
 from .distances import Distances
 from .gathering import coalesced, gathered, growing
 from .groups import FIRST_SEARCHES, Group, groups
 from .hops import Hops, HopTest, is_uniform, relationships_with
+from .long_walks import LongWalks, SingleMoves
 from .selection import Selection
 from .trails import MANY_PATHS_HINT, UNREACHABLE
 
@@ -44,6 +47,9 @@ DISTANCES_MAX: Final = 1 << 21
 
 SHARED_COST: Final = 2
 """A search that is guided by distances takes this many times as long for a relationship as a bidirectional one."""
+
+LISTED_PER_KEY: Final = 2
+"""Looking for any path to each end may extend this many walks for each key that measuring the distances handled."""
 
 COUNT_MAX: Final = 1 << 40
 """A selector's count is clipped to this, which no result reaches, so that multiples of it fit in 64 bits."""
@@ -140,33 +146,62 @@ class PathSearch(Operator):
             raise ArgumentError("The count of a path selector is an integer of 1 or more.")
         return min(count, COUNT_MAX)
 
+    @property
+    def _reads_only_ends(self) -> bool:
+        inner = {self.path.variable, *self.path.variables} - set(self.path.ends)
+        return inner.isdisjoint(self.live | free_variables(self.path.predicate))
+
     def _all(self, batch: Batch, ends: list[IntArray], demand: Demand | None, context: Context) -> Iterator[Batch]:
+        if self._automaton.longest > LISTED_HOPS_MAX:
+            context.advise(MANY_PATHS_HINT)
+        return (self._rows(batch, walks, self.live) for walks in self._listed(batch, ends, demand, context))
+
+    def _listed(
+        self, batch: Batch, ends: list[IntArray], demand: Demand | None, context: Context, budget: float = inf
+    ) -> Iterator[Walks]:
+        """Yield all paths, or those that are found by extending ``budget`` walks."""
         automaton = self._automaton
         distances: Distances | None = None
         count, visits_max = 0, batch.length * nodes_in_reach(self.path, context.view)
         may_prune = len(ends) == 2 and (batch.length == 1 or visits_max * automaton.final <= DISTANCES_MAX)
-        if automaton.longest > LISTED_HOPS_MAX:
-            context.advise(MANY_PATHS_HINT)
+        longest = min(automaton.longest, UNREACHABLE - 1)
+        arguments = batch.rows()
+        distance_of: Callable[[int, int], int] | None = None
 
-        def longer(walks: Walks) -> Iterator[Walks]:
-            nonlocal count, distances
-            if demand is not None:
-                walks = walks.take(np.flatnonzero(~demand.satisfied.take(batch.rows().take(walks.origin))))
-            count += len(walks)
+        def may_extend(walks: int) -> bool:
+            nonlocal count, distances, distance_of
+            count += walks
             # Measuring distances pays once the walks outnumber the nodes that it may have to visit.
             if distances is None and may_prune and count > visits_max:
                 distances = self._distances_for_pruning(batch, ends[1], context, group)
+                distance_of = distances.reader()
+            return count <= budget
+
+        def admits(row: int, state: int, node: int, length: int) -> bool:
+            if state == automaton.final:
+                return len(ends) == 1 or node == ends[1].item(row)
+            if (demand is not None and demand.satisfied.item(arguments.item(row))) or not may_extend(1):
+                return False
+            return distance_of is None or length + distance_of(state, row << 32 | node) <= longest
+
+        def longer(walks: Walks) -> Iterator[Walks]:
+            if demand is not None:
+                walks = walks.take(np.flatnonzero(~demand.satisfied.take(arguments.take(walks.origin))))
+            if not may_extend(len(walks)):
+                return iter(())
             if distances is not None:
                 left = distances.of(walks.state, group.keys(walks.origin, walks.nodes[:, -1]))
-                walks = walks.take(np.flatnonzero(left + walks.length <= min(automaton.longest, UNREACHABLE - 1)))
+                walks = walks.take(np.flatnonzero(left + walks.length <= longest))
             return automaton.longer(walks, batch, walks.origin, context)
 
+        moves = SingleMoves(automaton, batch, context)
+        in_loop = LongWalks(moves, np.arange(batch.length), admits, self._reads_only_ends).extended
         with Group.whole(batch.length, context) as group:
-            for walks in depth_first(Walks.at(ends[0]), longer, automaton.accepts, context):
+            for walks in depth_first(Walks.at(ends[0]), longer, automaton.accepts, context, in_loop):
                 if len(ends) == 2:
                     walks = walks.take(np.flatnonzero(walks.nodes[:, -1] == ends[1].take(walks.origin)))
                 if walks := self._accepted(batch, context, walks):
-                    yield self._rows(batch, walks, self.live)
+                    yield walks
 
     def _distances_for_pruning(self, batch: Batch, ends: IntArray, context: Context, group: Group) -> Distances:
         """Measure the distances to ``ends``. That visits nodes which no match has, so it must not fail."""
@@ -192,9 +227,30 @@ class PathSearch(Operator):
                     keys = group.keys(search_of.take(rows) - group.first, ends[1].take(rows))
                 else:
                     keys = distances.starts()
-                    rows = some.take(keys // group.top)
                     group.confirm()  # all distances are known
+                    if self._needs_any_long_path(count, distances, keys, context):
+                        keys = yield from self._listed_ends(distances, keys, context)
+                    rows = some.take(keys // group.top)
                 yield from group.when_confirmed(self._chosen(batch, rows, distances, keys, count, context))
+
+    def _needs_any_long_path(self, count: int, distances: Distances, keys: IntArray, context: Context) -> bool:
+        """Return whether it only matters that a path leads to each of ``keys``, and some of them are far away."""
+        if count != 1 or self.path.groups or not self._reads_only_ends or not deep.is_enabled(context):
+            return False
+        return distances.of(0, keys).max(initial=0) >= deep.LONG_HOPS
+
+    def _listed_ends(self, distances: Distances, keys: IntArray, context: Context) -> Generator[Batch, None, IntArray]:
+        """Find paths to ``keys`` from the bound end, so that they share their beginnings. Return the keys left over.
+
+        A path of its own for each node of a chain would take quadratic time.
+        """
+        group, batch = distances.group, distances.batch
+        search = PathSearch(self.input, replace(self.path, count=None), self.live)
+        found = group.array()
+        for walks in search._listed(batch, [distances.ends], None, context, LISTED_PER_KEY * group.keys_handled):
+            new = found.claim(group.keys(walks.origin, walks.nodes[:, -1]))
+            yield search._rows(batch, walks.take(new), self.live)
+        return keys.compress(found.take(keys) == 0)
 
     def _chosen(
         self, batch: Batch, rows: IntArray, distances: Distances, keys: IntArray, count: int, context: Context
@@ -233,7 +289,7 @@ class PathSearch(Operator):
             is_open[pairs.take(met.rows)] = True
             for rows, relationships in met.paths(context) if met.length >= step.length.low else ():
                 rows = pairs.take(rows)
-                walks = self._accepted(batch, context, _walks(rows, sources.take(rows), relationships, context))
+                walks = self._accepted(batch, context, Walks.along(rows, sources.take(rows), relationships, context))
                 is_open[walks.origin] = False
                 yield self._rows(batch, walks, self.live)
         is_open[pairs[search.done :]] = True
@@ -280,13 +336,6 @@ class PathSearch(Operator):
 
     def describe(self) -> str:
         return show_path(self.path)
-
-
-def _walks(rows: IntArray, starts: IntArray, relationships: IntArray, context: Context) -> Walks:
-    """Find the nodes of paths. Each hop leads to the one of its two endpoints that it does not come from."""
-    both = np.bitwise_xor(*context.view.endpoints(relationships.reshape(-1))).reshape(relationships.shape)
-    nodes = np.bitwise_xor.accumulate(np.column_stack((starts, both)), 1)
-    return Walks(rows, nodes, relationships, entered=(0, relationships.shape[1]))
 
 
 def _in_row_order(

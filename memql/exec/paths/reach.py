@@ -24,7 +24,7 @@ from ..runtime.operator import ColumnUse, Frame
 from ..runtime.sparse_array import SparseArray
 from ..runtime.traversal import labelled
 from .bidirectional import Bidirectional, shared_work
-from .breadth_first import BreadthFirst, Found, Searches
+from .breadth_first import BreadthFirst, Found, Searches, some_found
 from .components import within_components
 from .gathering import growing
 from .groups import Group, groups
@@ -94,20 +94,18 @@ class Reach(Repetition):
     def _reached(self, hops: Hops, sources: IntArray, frame: Frame) -> Iterator[Batch]:
         batch, context = hops.batch, hops.context
         if self.drops_input and frame.n == 1 and len(sources) > 1 and self._walks_suffice and hops.is_shared:
-            for number, nodes, _ in self._from_all(hops, distinct(sources)):
-                yield from self._rows_of(hops, np.arange(1), np.arange(2), *self._labelled(number, nodes, context))
+            for found in self._from_all(hops, distinct(sources)):
+                yield from self._rows_of(hops, np.arange(1), np.arange(2), self._labelled(found, context))
             return
         satisfied = None if frame.demand is None or frame.n == 1 else frame.demand.satisfied
         all_rows, all_offsets = _shared(sources, apart=satisfied is not None or not hops.is_shared)
-        emitted = _Emitted()
+        emitted = _Emitted(self.each_length)
         for group in groups(len(all_offsets) - 1, context):
             rows, offsets = _served_by(group, all_rows, all_offsets)
             with group:
                 search = self._searches(hops, group, sources, rows.take(offsets[:-1]))
-                for number, nodes, length in search.found():
-                    number, nodes = self._labelled(number, nodes, context)
-                    for found in self._rows_of(hops, rows, offsets, *emitted.new(group, number, nodes, length)):
-                        yield self._with_lengths(found, length)
+                for found in search.found():
+                    yield from self._rows_of(hops, rows, offsets, emitted.new(group, self._labelled(found, context)))
                     if satisfied is not None:
                         search.finish(np.flatnonzero(satisfied.take(batch.rows().take(rows))))
             emitted.end(group)
@@ -124,10 +122,10 @@ class Reach(Repetition):
             rows, offsets = _served_by(group, all_rows, all_offsets)
             with group:
                 search = self._searches(hops, group, sources, rows.take(offsets[:-1]))
-                for number, nodes, _ in search.found():
+                for found in search.found():
                     if looks is not None and (members := looks.set_for(self, hops, search.looked_at)) is not None:
                         return np.flatnonzero(members.take(sources))
-                    number, _ = self._labelled(number, nodes, context)
+                    number, _, _ = self._labelled(found, context)
                     has_end[group.first + number] = True
                     search.finish(number)
                 if looks is not None:
@@ -139,24 +137,25 @@ class Reach(Repetition):
         with Group(0, 1, hops.context) as group:
             yield from BreadthFirst(hops, group, np.zeros(1, np.int64), self.low, self.high).found_from_all(nodes)
 
-    def _labelled(self, number: IntArray, nodes: IntArray, context: Context) -> tuple[IntArray, IntArray]:
+    def _labelled(self, found: Found, context: Context) -> Found:
         for label in self.target_labels:
-            kept = np.flatnonzero(context.view.has_label(nodes, label))
-            number, nodes = number.take(kept), nodes.take(kept)
-        return number, nodes
+            found = some_found(found, np.flatnonzero(context.view.has_label(found[1], label)))
+        return found
 
-    def _rows_of(
-        self, hops: Hops, rows: IntArray, offsets: IntArray, number: IntArray, nodes: IntArray
-    ) -> Iterator[Batch]:
+    def _rows_of(self, hops: Hops, rows: IntArray, offsets: IntArray, found: Found) -> Iterator[Batch]:
         """Join search results to the input rows that they serve, in batches of bounded size."""
         assert self.target is not None
+        number, nodes, lengths = found
         if len(rows) >= len(offsets):  # some rows share a search
             repeats, number = ragged_positions(offsets, number)
             nodes = np.repeat(nodes, np.diff(repeats))
+            if not isinstance(lengths, int):
+                lengths = np.repeat(lengths, np.diff(repeats))
         size = hops.context.rows_max
         for start in range(0, len(number), size):
             out = hops.batch.take(rows.take(number[start : start + size]))
-            yield out.with_columns({self.target: node_column(nodes[start : start + size])})
+            out = out.with_columns({self.target: node_column(nodes[start : start + size])})
+            yield self._with_lengths(out, lengths if isinstance(lengths, int) else lengths[start : start + size])
 
     @property
     def _walks_suffice(self) -> bool:
@@ -207,7 +206,7 @@ class Reach(Repetition):
 
     def _from_one_end(
         self, hops: Hops, sources: IntArray, targets: IntArray, left: IntArray
-    ) -> Iterator[tuple[IntArray, int]]:
+    ) -> Iterator[tuple[IntArray, IntArray | int]]:
         """Yield those of the rows ``left`` that have a trail, with its length."""
         if not len(left):
             return
@@ -243,7 +242,9 @@ def _has_hop(hops: Hops, nodes: IntArray) -> BoolArray:
     return has_hop
 
 
-def _arrivals(search: Searches, group: Group, keys: IntArray, stops_early: bool) -> Iterator[tuple[IntArray, int]]:
+def _arrivals(
+    search: Searches, group: Group, keys: IntArray, stops_early: bool
+) -> Iterator[tuple[IntArray, IntArray | int]]:
     """Yield the positions of the ``keys`` that ``search`` reaches, with the length of the trails."""
     order = keys.argsort()
     starts = run_starts(keys.take(order))
@@ -254,8 +255,10 @@ def _arrivals(search: Searches, group: Group, keys: IntArray, stops_early: bool)
     search.is_wanted = wanted.take
     for number, nodes, length in search.found():
         met = group.keys(number, nodes)
-        if len(met := met.compress(wanted.take(met))):
-            yield order.take(ragged_positions(offsets, different.searchsorted(met))[1]), length
+        if len(hits := np.flatnonzero(wanted.take(met))):
+            met = met.take(hits)
+            repeats, places = ragged_positions(offsets, different.searchsorted(met))
+            yield order.take(places), length if isinstance(length, int) else length.take(hits).repeat(np.diff(repeats))
             if stops_early:
                 missing -= np.bincount(met // group.top, minlength=group.count)
                 search.finish(np.flatnonzero(missing == 0))
@@ -284,20 +287,23 @@ class _Emitted:
     Holding the ends back instead would keep the consumer from stopping a search early.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, each_length: bool) -> None:
+        self._each_length = each_length
         self._abandoned: dict[int, SparseArray] = {}
-        """By length, the ends: the number of the search among all, and then the node."""
-        self._recent: list[Found] = []
+        """By length if each counts, the ends: the number of the search among all, and then the node."""
+        self._recent: list[tuple[IntArray, IntArray, int]] = []
 
-    def new(self, group: Group, number: IntArray, nodes: IntArray, length: int) -> tuple[IntArray, IntArray]:
+    def new(self, group: Group, found: Found) -> Found:
         """Return those of the ends that are to be emitted now."""
+        number, nodes, lengths = found
+        length = int(lengths) if self._each_length else 0
         if length in self._abandoned:
             is_new = self._abandoned[length].take((number + group.first) << 32 | nodes) == 0
-            number, nodes = number.compress(is_new), nodes.compress(is_new)
+            number, nodes, lengths = some_found(found, np.flatnonzero(is_new))
         if not group.is_confirmed:
             group.hold(2 * nodes.nbytes)
             self._recent.append((number, nodes, length))
-        return number, nodes
+        return number, nodes, lengths
 
     def end(self, group: Group) -> None:
         """Note that a group has finished, or was abandoned."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import heapq
 import itertools
+from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Final
 
@@ -22,9 +23,11 @@ from memoradb.core.columns import IntArray
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
+from . import deep
 from .automaton import Walks, depth_first
 from .distances import Distances
 from .groups import Group
+from .long_walks import Admits, LongWalks, SingleMoves
 from .trails import UNREACHABLE, chunk_rows
 
 ROUNDS: Final = 7
@@ -99,9 +102,41 @@ class Selection:
 
     def _round(self, pairs: IntArray, width: int | None) -> Iterator[Walks]:
         first = Walks.at(self._start.take(pairs), pairs)
-        for walks in depth_first(first, lambda w: self._longer(w, width), self._automaton.accepts, self._context):
+        moves = SingleMoves(self._automaton, self._distances.batch, self._context)
+        in_loop = LongWalks(moves, self._search, self._admits(width)).extended
+        for walks in depth_first(
+            first, lambda w: self._longer(w, width), self._automaton.accepts, self._context, in_loop
+        ):
             if new := walks.take(np.flatnonzero(self._length.take(walks.origin) == walks.length)):
                 yield self._accepted(new)
+
+    def _admits(self, width: int | None) -> Admits:
+        """Return the form of the pruning in ``_longer`` for single walks."""
+        distance_of, final = self._distances.reader(), self._automaton.final
+        prefixes = Counter[int]()
+        paths = Counter[int]()
+
+        def admits(pair: int, state: int, node: int, length: int) -> bool:
+            if not self._missing.item(pair):
+                return False
+            wanted = self._length.item(pair)
+            least = length + distance_of(state, self._search.item(pair) << 32 | node)
+            if least > wanted:
+                self._next[pair] = min(self._next.item(pair), least)
+                return False
+            if state == final and length < wanted:
+                return False
+            if width is None:
+                return True
+            prefixes[pair] += 1
+            paths[pair] += state == final
+            # Discarded strides count too. Together they take up to 4 * FRONTIER_MAX steps for each hop.
+            if paths[pair] > width or prefixes[pair] > (width + 4 * deep.FRONTIER_MAX) * (wanted + final):
+                self._next[pair] = wanted
+                return False
+            return True
+
+        return admits
 
     def _longer(self, walks: Walks, width: int | None) -> Iterator[Walks]:
         """Extend walks by the moves that can arrive in time. A node that many of them share is expanded once."""

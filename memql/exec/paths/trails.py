@@ -1,20 +1,24 @@
 """Enumerate trails: paths that repeat no relationship.
 
-Chunks of trails are extended depth-first, which bounds memory by depth times chunk size.
+Chunks of trails are extended depth-first, which bounds memory by depth times chunk size. Long trails go on
+in the loop of ``deep``, where they share their beginnings.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator, Sequence
-from typing import Final
+from collections.abc import Generator, Iterator, Sequence
+from itertools import chain, pairwise
+from typing import Final, Protocol
 
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.arrays import run_starts
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..runtime.context import Context
 from ..runtime.operator import Demand
+from . import deep
 from .hops import Hops
 
 CHUNK_HOPS: Final = 1 << 18
@@ -37,7 +41,9 @@ MANY_PATHS_HINT: Final = (
 def chunk_rows(length: int, context: Context) -> int:
     """Return how many paths of ``length`` hops fit in a chunk."""
     hops = min(CHUNK_HOPS, context.memory_limit // BYTES_PER_CHUNK_HOP)
-    return max(1, min(context.expand_rows_max, hops // (length + 1)))
+    # If the size shrank at every hop of a deep search, each level would split off a remainder and stay on the stack.
+    room = length + 1 if length < deep.DEPTH_MIN else 1 << length.bit_length()
+    return max(1, min(context.expand_rows_max, hops // room))
 
 
 class Trails(Struct, frozen=True):
@@ -69,6 +75,16 @@ class Trails(Struct, frozen=True):
         return len(self.relationships)
 
     @property
+    def lengths(self) -> IntArray:
+        """The length of each trail."""
+        return np.full(len(self.row), self.length, np.int64)
+
+    def chunks(self) -> Iterator[Trails]:
+        """Yield these trails, as ``LongTrails.chunks`` would."""
+        if self:
+            yield self
+
+    @property
     def bytes(self) -> int:
         """The size in memory."""
         return self.relationships.nbytes + 2 * self.node.nbytes
@@ -93,6 +109,43 @@ class Trails(Struct, frozen=True):
                 yield found
 
 
+class LongTrails(Struct, frozen=True):
+    """Trails of ascending lengths, as positions in a ``deep.Descent``. Only ``chunks`` lists their relationships."""
+
+    row: IntArray
+    node: IntArray
+    lengths: IntArray
+    position: IntArray
+    descent: deep.Descent
+    context: Context
+
+    def __len__(self) -> int:
+        return len(self.row)
+
+    def where(self, mask: BoolArray) -> LongTrails:
+        """Return the trails for which ``mask`` is true."""
+        row, node, lengths, position = (c.compress(mask) for c in (self.row, self.node, self.lengths, self.position))
+        return LongTrails(row, node, lengths, position, self.descent, self.context)
+
+    def chunks(self) -> Iterator[Trails]:
+        """Yield the trails in non-empty chunks of equal length and bounded size."""
+        for first, stop in pairwise([*run_starts(self.lengths).tolist(), len(self)]):
+            size = chunk_rows(self.lengths.item(first), self.context)
+            for start in range(first, stop, size):
+                self.context.check()
+                part = slice(start, min(start + size, stop))
+                yield Trails(
+                    self.row[part], self.node[part], self.descent.relationships(self.position[part].tolist()).T
+                )
+
+
+def at_least(trails: Trails | LongTrails, low: int) -> Trails | LongTrails:
+    """Keep the trails of at least ``low`` hops."""
+    if isinstance(trails, Trails):
+        return trails if trails.length >= low else _NO_TRAILS
+    return trails.where(trails.lengths >= low)
+
+
 class LengthLimit:
     """The greatest length of interest for each row of ``hops``. A ``demand`` lowers it while the search runs."""
 
@@ -115,30 +168,110 @@ class LengthLimit:
             wanted &= length <= self._longest.take(arguments)
         return trails.where(wanted)
 
+    def highs(self, rows: IntArray) -> list[int]:
+        """Return the greatest length that each of some rows still wants."""
+        highs = np.full(len(rows), self.high)
+        if self.demand is not None:
+            arguments = self._batch.rows().take(rows)
+            if self._longest is not None:
+                highs = np.minimum(highs, self._longest.take(arguments))
+            highs[self.demand.satisfied.take(arguments)] = 0
+        return highs.tolist()
+
 
 _NO_TRAILS: Final = Trails.at(np.zeros(0, np.int64))
 
 
+class Guide(Protocol):
+    """Steers a search towards its target."""
+
+    def pruned(self, trails: Trails) -> Trails:
+        """Choose and order the trails that are worth extending."""
+        ...
+
+    def remaining(self, node: int) -> int:
+        """Return a lower bound on the further hops of a trail at ``node``."""
+        ...
+
+
 def extensions(
-    first: Trails, hops: Hops, limit: LengthLimit, pruned: Callable[[Trails], Trails] | None = None
-) -> Generator[Trails, None, None]:
-    """Yield the trails that extend ``first``. ``pruned`` chooses and orders the trails that are worth extending."""
+    first: Trails, hops: Hops, limit: LengthLimit, guide: Guide | None = None
+) -> Generator[Trails | LongTrails, None, None]:
+    """Yield the trails that extend ``first``."""
     context = hops.context
-    stack: list[tuple[Trails, Iterator[Trails]]] = []
+    stack: list[tuple[Trails, Iterator[Trails | LongTrails], int]] = []
+    """Chunks, each with its further extensions and the length at which those are extended in turn."""
     with context.held() as memory:
 
         def descend(trails: Trails) -> None:
-            if trails := limit.within(trails, 1) if pruned is None else pruned(trails):
+            if trails := limit.within(trails, 1) if guide is None else guide.pruned(trails):
                 memory.add(trails.bytes)
-                stack.append((trails, trails.longer(hops)))
+                end = deep.stride_end(trails.length - 1, trails.length, len(trails), context)
+                if end is not None and (strides := _in_loop(trails, hops, limit, guide, end)) is not None:
+                    stack.append((trails, strides, end))
+                else:
+                    stack.append((trails, trails.longer(hops), trails.length + 1))
 
         descend(first)
         while stack:
-            shorter, chunks = stack[-1]
+            shorter, chunks, end = stack[-1]
             trails = next(chunks, None) if limit.demand is None or limit.within(shorter, 1) else None
-            if trails is None:
+            if trails is None or (isinstance(trails, Trails) and _has_one_chunk(shorter, hops)):
                 memory.add(-shorter.bytes)
                 stack.pop()
+            if not trails:
                 continue
             yield trails
-            descend(trails)
+            if isinstance(trails, Trails):
+                descend(trails)
+            else:
+                for last in reversed(list(trails.where(trails.lengths == end).chunks())):
+                    descend(last)
+
+
+def _has_one_chunk(trails: Trails, hops: Hops) -> bool:
+    """Return whether deep trails are extended in one chunk. If they stayed on the stack, memory would be quadratic."""
+    return trails.length >= deep.DEPTH_MIN and hops.degrees(trails.node).sum() <= chunk_rows(
+        trails.length, hops.context
+    )
+
+
+def _in_loop(
+    trails: Trails, hops: Hops, limit: LengthLimit, guide: Guide | None, end: int
+) -> Iterator[LongTrails] | None:
+    """Extend ``trails`` as ``deep.descend`` does. The state of a step is the position of the trail that it extends."""
+    follow = hops.follow
+    searches = (trails.row << 32).tolist()
+    highs = limit.highs(trails.row)
+
+    def successors(step: deep.Step, most: int | None) -> list[deep.Step] | None:
+        length, node, _, origin = step
+        if length + (1 if guide is None else guide.remaining(node)) > highs[origin]:
+            return []
+        if most is None:
+            chunks = hops.listed_moves(np.array([node]), trails.row[origin : origin + 1])
+            found = chain.from_iterable(moves for _, moves in chunks)
+        elif (found := follow(searches[origin] | node, most)) is None:
+            return None
+        steps: list[deep.Step] = []
+        for neighbour, relationship in found:
+            steps.append((length + 1, neighbour, relationship, origin))
+        if guide is not None and len(steps) > 1:
+            remaining = guide.remaining
+            steps.sort(key=lambda longer: remaining(longer[1]))  # the first rows must come early
+        return steps
+
+    def starts() -> Iterator[deep.Start]:
+        for origin, path in enumerate(trails.relationships.T):
+            yield deep.Start((trails.length, trails.node.item(origin), path.item(-1), origin), path[:-1], path[:-1])
+
+    def listed(descents: Iterator[deep.Descent]) -> Iterator[LongTrails]:
+        for descent in descents:
+            order = descent.length.argsort(kind="stable")  # the order of the batched search
+            order = order.compress(descent.length.take(order) > trails.length)
+            rows = trails.row.take(np.array(descent.states, np.int64).take(order))
+            yield LongTrails(rows, descent.node.take(order), descent.length.take(order), order, descent, hops.context)
+            highs[:] = limit.highs(trails.row)
+
+    descents = deep.descend(starts(), successors, deep.Unique.RELATIONSHIP, end, hops.context)
+    return None if descents is None else listed(descents)

@@ -13,7 +13,7 @@ in dense ones.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import closing
 from typing import Final, TypeAlias
 
@@ -24,10 +24,11 @@ from memoradb.core.columns import BoolArray, IntArray
 
 from ...plan.pattern import SEARCHED_LOW_MAX, Length
 from ..runtime.sparse_array import SparseArray
-from .breadth_first import Found, Searches
+from . import deep
+from .breadth_first import Found, Searches, some_found
 from .groups import Group
 from .hops import Hops, some_moves
-from .trails import LengthLimit, Trails, extensions
+from .trails import UNREACHABLE, LengthLimit, Trails, at_least, extensions
 
 LISTED_SEARCHES_MAX: Final = 16
 """Listing trails may cost one breadth-first search per doubtful node, as the alternative would, up to this many."""
@@ -104,6 +105,18 @@ class Witnessed(Searches):
         is_trail = np.ones(len(visits), np.bool_)
         doubtful = [_NO_KEYS]
         while visits and length != self._high:
+            may_stride = length >= stored and deep.is_narrow(length, len(visits), self._hops.context)
+            if may_stride and all_true(is_trail) and (stride := self._witnessed_stride(visits, visited, length)):
+                number, nodes = deep.unpacked(stride.visit)
+                found = number, nodes, length + stride.depth
+                if known is not None:
+                    found = some_found(found, np.flatnonzero(known.take(group.keys(number, nodes)) == 0))
+                yield found
+                roots = stride.roots(deep.visits_of(visits.row, visits.node))[stride.last]
+                visits = Trails(number[stride.last], nodes[stride.last], visits.relationships.take(roots, axis=1))
+                is_trail = np.ones(len(visits), np.bool_)
+                length += stride.count
+                continue
             length += 1
             arrived = group.array() if length < stored else visited
             visits, is_trail = self._advanced(self._held(visits), is_trail, length <= stored, arrived)
@@ -123,6 +136,20 @@ class Witnessed(Searches):
             running = self._is_running(visits)
             visits, is_trail = visits.where(running), is_trail.compress(running)
         yield from self._settled(np.concatenate(doubtful), Length(self._low, self._high))
+
+    def _witnessed_stride(self, visits: Trails, visited: SparseArray, length: int) -> deep.Levels | None:
+        """Take a stride that stops short of the stored hops of the witnesses, since those raise doubts."""
+        stored = set(visits.relationships.ravel().tolist())
+        follow = self._hops.follow
+
+        def follow_others(visit: int, most: int) -> Iterable[tuple[int, int]] | None:
+            found = follow(visit, most)
+            if found is None:
+                return None
+            hops = list(found)
+            return hops if stored.isdisjoint(relationship for _, relationship in hops) else None
+
+        return self._stride(follow_others, visits.row, visits.node, visited, length)
 
     def _held(self, trails: Trails) -> Trails:
         """Account for the trails of a level, in place of those before."""
@@ -186,7 +213,7 @@ class Witnessed(Searches):
         budget += context.expand_rows_max
         if self._trails * len(searches) > budget * len(self._starts):
             return None
-        lengths = np.zeros(len(keys), np.int64)
+        lengths = np.full(len(keys), UNREACHABLE, np.int64)
         is_doubtful = self._group.array()
         is_doubtful.put(keys, 1)
         first = Trails.at(self._starts).take(searches)
@@ -196,10 +223,9 @@ class Witnessed(Searches):
                 if budget < 0 or 2 * context.held_bytes > context.memory_limit:
                     lengths = None
                     break
-                if trails.length >= length.low:
-                    ends = self._group.keys(trails.row, trails.node)
-                    hits = keys.searchsorted(ends.compress(is_doubtful.take(ends)))
-                    known = lengths.take(hits)
-                    lengths[hits.compress((known == 0) | (known > trails.length))] = trails.length
+                trails = at_least(trails, length.low)
+                ends = self._group.keys(trails.row, trails.node)
+                hits = np.flatnonzero(is_doubtful.take(ends))
+                np.minimum.at(lengths, keys.searchsorted(ends.take(hits)), trails.lengths.take(hits))
         is_doubtful.release()
-        return lengths
+        return None if lengths is None else np.where(lengths == UNREACHABLE, 0, lengths)

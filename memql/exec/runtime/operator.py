@@ -152,6 +152,10 @@ class Operator(Struct, eq=False, kw_only=True):
         force_setattr(self, name, value)
         force_setattr(self, "_assigned", self._assigned | {name})
 
+    def below_filter(self, predicate: Expr) -> Operator:
+        """Return an operator that may leave out rows which the filter above it rejects."""
+        return self
+
     def with_fields(self, **fields: object) -> Self:
         """Return a copy with other inputs, estimate or hints; it shares the compiled expressions of the original."""
         other = copy(self)

@@ -7,6 +7,7 @@ scatter. Unions of Roaring bitmaps were measured too, and were 2 to 70 times slo
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final, Protocol
 
 import numpy as np
@@ -60,6 +61,19 @@ class SparseArray:
         """Return the entries at ``keys``."""
         dense = self._dense_for(keys)
         return self._looked_up(keys) if dense is None else dense.take(keys)
+
+    def reader(self) -> Callable[[int], int]:
+        """Return the form of ``take`` for single keys."""
+        return self._item if self._dense is None else self._dense.item
+
+    def _item(self, key: int) -> int:
+        if self._dense is not None:  # since the reader was made
+            return self._dense.item(key)
+        for run, values in reversed(self._runs):
+            place = run.searchsorted(key)
+            if place < len(run) and run.item(place) == key:
+                return values.item(place)
+        return 0
 
     def put(self, keys: IntArray, values: NDArray[Any] | int) -> None:
         """Assign to the entries at ``keys``. A key that is repeated gets one of its values."""

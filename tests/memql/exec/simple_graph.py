@@ -116,6 +116,13 @@ class SimpleGraph:
     def far_ends(self, sources: Any, types: Sequence[str] | None, direction: Direction) -> Any:
         return self.expand(sources, types, direction).node
 
+    def hop_reader(self, types: Sequence[str] | None, direction: Direction) -> Any:
+        def follow(node: int, most: int) -> tuple[list[int], list[int]] | None:
+            found = self.expand(np.array([node]), types, direction)
+            return None if len(found.node) > most else (found.node.tolist(), found.relationship.tolist())
+
+        return follow
+
     def expand_part(self, sources: Any, types: Any, direction: Direction, first: int, stop: int) -> Neighbours:
         return part_of(self.expand(sources, types, direction), first, stop)
 

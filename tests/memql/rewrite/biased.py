@@ -1047,6 +1047,7 @@ BIASED: Final[dict[str, Biased]] = {
         "duration.between(n.d, date('2020-01-31'))", "duration.inSeconds(datetime('2020'), n.d).hours"
     ),
     "kernel by item": lambda p: collecting.word_list(p.draw),
+    "kernel deep paths": lambda p: p.one((reachability, bidirectional_selector, length_bound))(p),
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,

@@ -22,12 +22,13 @@ from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
 from memoradb.memql.cost.constants import Costs
-from memoradb.memql.exec.paths import common_neighbours, intersect
+from memoradb.memql.exec.paths import common_neighbours, deep, intersect
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.exec.sets import algebra, evaluation
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import lists, numeric
 from memoradb.memql.kernels.operands import TYPING
+from memoradb.memql.kernels.paths import DEEP_PATHS
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, repetitions
@@ -123,6 +124,8 @@ class Watched:
         monkeypatch.setattr(numeric, "random_floats", noting("rand", numeric.random_floats))
         monkeypatch.setattr(compiler, "_remembered", remembering)
         monkeypatch.setattr(lists.Flattened, "_by_item", noting(lists.BY_ITEM, lists.Flattened._by_item))
+        monkeypatch.setattr(deep, "levels", noting(DEEP_PATHS, deep.levels))
+        monkeypatch.setattr(deep, "descend", noting(DEEP_PATHS, deep.descend))
 
 
 def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -156,6 +159,8 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)
     if name == "contract_chain":
         monkeypatch.setattr(repetitions, "LEVEL_OPERATORS", 0)
+    if name == KERNEL + DEEP_PATHS:
+        monkeypatch.setattr(deep, "DEPTH_MIN", 1)
     if name == "smaller_end":
         monkeypatch.setattr(search_start, "SMALLER_RATIO", 0)
     watched = Watched(monkeypatch) if of_kernels else None

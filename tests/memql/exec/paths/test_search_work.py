@@ -17,7 +17,7 @@ SIZES = {"nodes": 400, "unrelated": 200_000}
 LINES = [*lines(**SIZES), *reported_lines(**SIZES)]
 ALLOWANCES = {"calls": 4_000, "relationships": 2_000, "bytes": 2_000_000}
 """Work that may be added to any multiple. A search may change to dense arrays once its work has paid for them."""
-FACTORS = {"unrelated": 2, "five loops": 2, "tenfold": 15}
+FACTORS = {"unrelated": 2, "five loops": 2, "tenfold": 15, "deep": 30}
 """The most work in each variant, as a multiple of that on the plain graph. Five loops stand in for one."""
 
 
