@@ -107,10 +107,16 @@ class AdjacencyState(Struct):
         delta = self.delta
         csr, chains = (self.outgoing, delta.outgoing) if outgoing else (self.incoming, delta.incoming)
         row = csr.row(node)
-        most -= row.stop - row.start
+        count = row.stop - row.start
+        most -= count
         if most < 0:
             return None
-        nodes, relationships = csr.node[row].tolist(), csr.relationship[row].tolist()
+        if count == 1:  # the usual case in a linked list, where slicing would take twice as long
+            nodes = [csr.node.item(row.start)]
+            relationships = [csr.relationship.item(row.start)]
+        else:
+            nodes = csr.node[row].tolist()
+            relationships = csr.relationship[row].tolist()
         if chains.longest and (newest := chains.newest_of(node)) >= 0:
             if chains.length.item(newest) > most:
                 return None
