@@ -18,6 +18,7 @@ from .repeated_patterns import many_starts_query, repeated_pattern_query
 from .searched_paths import searched_match
 from .shared_work import shared_hops, shared_subquery
 from .short_statements import short_statement
+from .unequal_joins import unequal_join
 from .updates import Updates
 from .values import Kind, generate_value
 from .vocabulary import ID_KEY, LABELS, PARAMETERS, TYPES, VECTOR_KEY, WORDS
@@ -60,10 +61,11 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
     others = 0 if lowerable else 1
     form: Callable[[], Query] = draw.weighted(
         (
-            (66 - 11 * others, generator.reading),
+            (66 - 14 * others, generator.reading),
             (3 * others, lambda: Query(grouped_match(draw))),
             (5 * others, lambda: Query(repeated_pattern_query(draw))),
             (3 * others, lambda: Query(ordered_query(draw))),
+            (3 * others, lambda: Query(unequal_join(draw))),
             (14 * others, generator.writing),
             (9, generator.partitioned),
             (6, generator.union),

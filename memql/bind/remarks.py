@@ -7,6 +7,7 @@ syntax, with its replacement.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
@@ -352,9 +353,17 @@ class _Reader:
             join(_variables(pattern), [pattern])
         if bound:
             join(set(bound), [])
+        bounds: Counter[frozenset[str]] = Counter()
         for term in conjuncts(clause.where):
-            if isinstance(term, e.Comparison) and term.operators == ("=",):
+            if _equates(term):
                 join(_variables(term), [])
+            elif isinstance(term, e.Comparison):
+                bounds[frozenset(_variables(term))] += sum(
+                    operator in ("<", "<=", ">", ">=") for operator in term.operators
+                )
+        for names, count in bounds.items():
+            if count > 1:  # a single inequality still keeps about half of all pairs
+                join(set(names), [])
         open_groups = [patterns for _, patterns in groups if patterns and not _looks_up(patterns)]
         if len([g for g in groups if g[1]]) > 1 and len(open_groups) > 1:
             second = open_groups[1][0]
@@ -421,6 +430,19 @@ def _written(clause: e.Syntax) -> set[str]:
             case _:
                 pass
     return names
+
+
+def _equates(term: e.Expression) -> bool:
+    """Return whether a condition is an equality, or an OR of equalities between the same variables."""
+    arms: list[e.Expression] = []
+    while isinstance(term, e.Binary) and term.operator == "OR":
+        arms.append(term.right)
+        term = term.left
+    arms.append(term)
+    variables = _variables(arms[0])
+    return all(
+        isinstance(arm, e.Comparison) and arm.operators == ("=",) and _variables(arm) == variables for arm in arms
+    )
 
 
 def _looks_up(patterns: list[p.PathPattern]) -> bool:

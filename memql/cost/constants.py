@@ -55,6 +55,10 @@ class Costs(Struct, frozen=True, kw_only=True):
     """One output row of a hash join, including the copy of its columns."""
     value_hash_ns: float = 250.0
     """Hashing one string or mixed-type value for a join."""
+    range_build_ns: float = 100.0
+    """Sorting one row into the table of a range join, per inequality."""
+    range_probe_ns: float = 60.0
+    """Searching that table for one row, per inequality."""
     var_expand_row_ns: float = 150.0
     """One trail of a variable-length expand."""
     filter_row_ns: float = 20.0

@@ -9,6 +9,7 @@ A new operator subclasses ``Operator``; the physical planner in ``memql.optimize
 - ``trees``: counts, aggregates and semijoins over tree patterns, without enumerating matches.
 - ``sets``: intersection, union and difference of neighbours, on bitmaps.
 - ``rows``: relational operators.
+- ``ranges``: the join on inequalities.
 - ``subqueries``: Apply and subquery expressions.
 - ``writes``: graph updates and schema commands.
 

@@ -17,9 +17,10 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
   ``deferring`` plans their SET items to run last.
 - ``search_start`` chooses the end from which a path selector searches.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
+- ``nearest_rows`` lets a range join find only the rows that a Top, an extreme or EXISTS needs.
 - ``join_errors`` keeps a join from hiding the errors of earlier predicates.
 - ``row_names`` builds a row's own labels and types into its pattern.
-- ``split_or`` matches a pattern once per indexed arm of an OR.
+- ``split_or`` matches a pattern once per arm of an OR, if each has an index or a join.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
 - ``plan_choice`` picks the plan that suits a statement's values, which ``probes`` estimate.

@@ -115,6 +115,8 @@ def _operators(root: Operator) -> Iterator[Operator]:
     children = root.children
     if "ordered_index_scan" in root.switches:
         children = children[1:]  # the first elements of an index are no fair sample, so only the fallback counts
+    elif "range_join" in root.switches:
+        children = children[:2]  # nor are those that it finds for single rows
     elif "node_sets" in root.switches:
         children = children[:1]  # sets are chosen by real degrees, not by estimates
     for child in children:

@@ -50,7 +50,9 @@ def with_error_checks(
     paths = [item.step.path for item in items if isinstance(item.step, (BindNode, BindRelationship))]
     if len(paths) + bool(available) < 2 or all(path.search is not None for path in paths):
         return input
-    if not any(map(_compares_variables, graph.predicates)):
+    # A join that may search an index must cost no more than that search, which does not look at other elements.
+    sorts = any(isinstance(item.step, Join) and item.step.bounds and item.step.seek is None for item in items)
+    if not sorts and not any(map(_compares_variables, graph.predicates)):
         return input
     scans = {n.variable: Scan(Element.NODE, n.labels) for n in graph.nodes}
     scans |= {r.variable: Scan(Element.RELATIONSHIP, r.types) for r in graph.relationships if r.length is None}
@@ -91,7 +93,7 @@ def _compares_variables(term: Expr) -> bool:
 
 def _are_keys(terms: Sequence[Expr], item: Costed) -> bool:
     """Return whether ``item`` is a join on all of ``terms``."""
-    keys = [set(map(id, sides)) for sides in item.step.values] if isinstance(item.step, Join) else []
+    keys = [set(map(id, sides)) for sides in item.step.sides] if isinstance(item.step, Join) else []
     return all(isinstance(term, Call) and set(map(id, term.arguments)) in keys for term in terms)
 
 

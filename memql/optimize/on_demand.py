@@ -6,6 +6,7 @@ from memoradb.core.lazy_modules import LazyModule
 
 if TYPE_CHECKING:
     from ..exec.paths import intersect
+    from ..exec.ranges import range_join
     from ..exec.rows import distinct, hash_join, procedure, sort, union, unwind, value_join
     from ..exec.scans import load_csv
     from ..exec.subqueries import apply, by_names, in_transactions
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
         index_ordering,
         list_lengths,
         merging,
+        nearest_rows,
         outer_join,
         physical_paths,
         physical_search,
@@ -40,6 +42,7 @@ else:
     distinct = LazyModule("memoradb.memql.exec.rows.distinct")
     hash_join = LazyModule("memoradb.memql.exec.rows.hash_join")
     procedure = LazyModule("memoradb.memql.exec.rows.procedure")
+    range_join = LazyModule("memoradb.memql.exec.ranges.range_join")
     sort = LazyModule("memoradb.memql.exec.rows.sort")
     union = LazyModule("memoradb.memql.exec.rows.union")
     unwind = LazyModule("memoradb.memql.exec.rows.unwind")
@@ -59,6 +62,7 @@ else:
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
     list_lengths = LazyModule("memoradb.memql.optimize.list_lengths")
     merging = LazyModule("memoradb.memql.optimize.merging")
+    nearest_rows = LazyModule("memoradb.memql.optimize.nearest_rows")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_paths = LazyModule("memoradb.memql.optimize.physical_paths")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")

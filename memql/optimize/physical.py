@@ -79,6 +79,7 @@ from .on_demand import (
     load_csv,
     merge,
     merging,
+    nearest_rows,
     outer_join,
     physical_paths,
     physical_search,
@@ -385,6 +386,11 @@ class PhysicalPlanner:
 
     # --- relational operators
 
+    @property
+    def _has_range_join(self) -> bool:
+        """Whether one has been planned so far. Other statements need not import ``nearest_rows``."""
+        return "range_join" in self._catalog.used
+
     def _selection(self, node: nodes.Selection, required: frozenset[str], context: PlanContext) -> Operator:
         predicate = node.predicate
         source = _unweighted_for((predicate,), self.plan(node.input, required | free_variables(predicate), context))
@@ -422,9 +428,12 @@ class PhysicalPlanner:
         keys = [e for _, e in node.keys]
         evaluated = keys + [e for a in aggregates for e in a.arguments]
         source = _unweighted_for(evaluated, self.plan(node.input, _read(evaluated), context.blocking()))
-        if aggregates and not keys and all(a.function in ("min", "max") for a in aggregates):
-            plan = partial(self._plan_for_order, _read(evaluated))
-            source = index_ordering.for_extremes(node.input, aggregates, source, self._catalog, plan)
+        if aggregates and all(a.function in ("min", "max") for a in aggregates):
+            if self._has_range_join and not writes(node.input):
+                source = nearest_rows.for_extremes(keys, aggregates, source, self._catalog)
+            if not keys:
+                plan = partial(self._plan_for_order, _read(evaluated))
+                source = index_ordering.for_extremes(node.input, aggregates, source, self._catalog, plan)
         groups = self._groups(keys, node.input, source, context) if keys else 1.0
         grouping_ns = _rows(source) * self._costs.group_row_ns
         if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
@@ -520,6 +529,8 @@ class PhysicalPlanner:
         skip = None if node.skip is None else self._expression(node.skip, context)
         count = self._expression(node.limit, context)
         plan = partial(self._plan_for_order, required | _read(keys))
+        if self._has_range_join and not writes(node.input):
+            source = nearest_rows.for_top(node, source, self._catalog)
         source = index_ordering.for_top(node, source, self._catalog, plan)
         source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
@@ -573,6 +584,8 @@ class PhysicalPlanner:
             inner, independence, speculator = body.plan, body.independence, body.speculator
         else:
             inner, independence, speculator = self.plan(node.inner, frozenset(shown), inside), None, None
+        if inside.existential and self._has_range_join:
+            inner = nearest_rows.for_exists(inner, self._catalog)
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = physical_subquery.once(inner, arguments, self._catalog)
@@ -770,6 +783,8 @@ class PhysicalPlanner:
         outer = None if context.evaluated_for is None else context.evaluated_for()
         plan = self.plan(logical, required, PlanContext(context.outer, existential=exists, outer_rows=outer))
         if exists:
+            if self._has_range_join:
+                plan = nearest_rows.for_exists(plan, self._catalog)
             expression = partial(self._expression, context=context)
             plan = physical_subquery.semijoin(logical, plan, self._catalog.scoped(context.outer), expression)
         if plan_is_volatile(logical):

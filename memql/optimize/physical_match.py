@@ -22,6 +22,7 @@ from ..exec.scans.index_search import RelationshipIndexSearch
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.writes.update import Create, Delete, Update
 from ..plan.expr import (
+    MIRRORED,
     Call,
     Expr,
     HasLabels,
@@ -46,6 +47,7 @@ from .on_demand import (
     merge,
     physical_paths,
     procedure,
+    range_join,
     spellings,
     union,
     value_join,
@@ -53,7 +55,9 @@ from .on_demand import (
 from .patterns.access_path import AccessPath
 from .patterns.bitsets import FEW
 from .patterns.guards import guarded, unwrapped
+from .patterns.or_shares import with_or_shares
 from .patterns.parts import name_of, parts_of
+from .patterns.ranges import INPUT_ROWS_GUESS
 from .patterns.steps import (
     BindNode,
     BindRelationship,
@@ -67,7 +71,7 @@ from .patterns.steps import (
     Test,
     relationships_of,
 )
-from .split_or import split_patterns
+from .split_or import splits
 from .uniqueness import Uniqueness
 
 plan_check: Callable[[Sequence[Costed], PatternGraph, Sequence[Expr]], None] | None = None
@@ -121,6 +125,8 @@ def plan_match(
         rows = ExpandWeights(matched, estimate=matched.estimate)
         return Filter(rows, physical_expression(conjunction(last)), estimate=matched.estimate)
     graph, deferred = unwrapped(graph)
+    if not deferred:
+        graph = with_or_shares(graph, catalog)
     rows = 1.0 if input.estimate is None else input.estimate.rows
     base = 0.0 if input.estimate is None else input.estimate.cost
     # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
@@ -144,11 +150,16 @@ def plan_match(
 
     if not deferred:
         input = with_error_checks(input, graph, costed, catalog, available, is_stable, variant)
-    for patterns in () if deferred else split_patterns(graph, catalog):
+    for split in () if deferred else splits(graph, catalog, available, rows):
         made = tuple(sorted((required - available) & graph_variables(graph)))
-        arms = tuple(variant(pattern, frozenset(made), available) for pattern in patterns)
+        arms = tuple(variant(pattern, frozenset(made), available) for pattern in split.patterns)
         estimates = [arm.estimate for arm in arms if arm.estimate is not None]
         each = Estimate(sum(x.rows for x in estimates), sum(x.cost for x in estimates))
+        if split.joins_input:
+            # The arms build their tables once for all input rows, which a plan for one row does not show.
+            many = max(rows, INPUT_ROWS_GUESS)
+            plans = [ordered(arm, catalog.trial(), many, available, required, fold, False) for arm in split.patterns]
+            each = Estimate(each.rows, sum(cost_of(steps) for _, steps in plans) / many)
         if max(rows, 1.0) * each.cost < costed[-1].cost:
             catalog.use("index_union")
             arguments = tuple(sorted(_reads(graph) & available))
@@ -190,8 +201,8 @@ def _writes(operator: Operator) -> bool:
 
 def _rechecks(step: Step, join: Join) -> bool:
     match step:
-        case Test(Call("=", (one, other))):
-            return any({id(one), id(other)} == set(map(id, sides)) for sides in join.values)
+        case Test(Call(operator, (one, other))) if operator in MIRRORED:
+            return any({id(one), id(other)} == set(map(id, sides)) for sides in join.sides)
         case _:
             return False
 
@@ -287,7 +298,7 @@ class _Match:
                     operator = self._intersect(step, operator, solved, live)
                     solved |= {leg.relationship.variable for leg in step.legs}
                 case Join() as step:
-                    self._catalog.use("hash_join")
+                    self._catalog.use("range_join" if step.bounds else "hash_join")
                     if step.from_anchor:
                         self._catalog.use("join_from_anchor")
                     operator = self._join(step, operator, solved, live)
@@ -360,8 +371,10 @@ class _Match:
             case Intersection(_, legs):
                 apart = frozenset().union(*(self._uniqueness.of(leg.relationship.variable) for leg in legs))
                 return frozenset(leg.source for leg in legs) | (apart & solved)
-            case Join(_, keys, _, values):
-                compared = frozenset().union(*(free_variables(mine) for mine, _ in values), frozenset())
+            case Join(_, keys):
+                compared = frozenset().union(*(free_variables(mine) for mine, _ in step.sides), frozenset())
+                if step.seek is not None:
+                    compared |= step.seek.needs
                 apart = frozenset().union(*map(self._uniqueness.of, step.relationships), frozenset())
                 return frozenset(keys) | (apart & solved) | compared
 
@@ -461,12 +474,29 @@ class _Match:
         apart = tuple((mine, other) for other in sorted(found) for mine in sorted(self._uniqueness.of(other) & solved))
         made = found | step.binds
         shown = frozenset(v for v in live if v in made) - set(step.keys) - self._available
-        compared = frozenset().union(*(free_variables(its) for _, its in step.values), frozenset())
+        compared = frozenset().union(*(free_variables(its) for _, its in step.sides), frozenset())
         wanted = shown | set(step.keys) | {other for _, other in apart} | compared
         arguments = tuple(sorted(self.reads(step.right) & self._available)) if step.correlated else ()
         argument = ArgumentScan(arguments, estimate=Estimate(1.0))
         right = self._operator(step.right, argument, wanted, 0.0, set())
         values = tuple((self._expression(mine), self._expression(its)) for mine, its in step.values)
+        if step.bounds:
+            bounds = [replace(b, value=self._expression(b.value), limit=self._expression(b.limit)) for b in step.bounds]
+            seek, sought = self._seek(step, wanted)
+            return range_join.RangeJoin(
+                left=input,
+                right=right,
+                keys=(),
+                shown=tuple(sorted(shown)),
+                apart=apart,
+                values=values,
+                kept=self._is_stable(),
+                scans_max=step.scans_max,
+                may_spill=bool(values) and seek is None,  # only equalities can partition the rows
+                bounds=tuple(bounds),
+                seek=seek,
+                sought=sought,
+            )
         if values:
             kept = self._is_stable()
             return value_join.ValueJoin(
@@ -482,6 +512,19 @@ class _Match:
                 listed=step.listed,
             )
         return hash_join.HashJoin(input, right, step.keys, tuple(sorted(shown)), apart, step.correlated)
+
+    def _seek(self, step: Join, wanted: frozenset[str]) -> tuple[range_join.Seek | None, Operator | None]:
+        """Build the index search of a range join, and the rest of its build side for each node that is found."""
+        if step.seek is None:
+            return None, None
+        path = step.seek.physical(self._expression)
+        assert path.search is not None
+        scan, *rest = step.right
+        nodes = max(scan.rows, 1.0)
+        each = [Costed(item.step, item.rows / nodes, (item.cost - scan.cost) / nodes) for item in rest]
+        argument = ArgumentScan((path.variable,), estimate=Estimate(1.0))
+        seek = range_join.Seek(path.variable, self._labels[path.variable], path.search, path.values)
+        return seek, self._operator(each, argument, wanted, 0.0, set())
 
     def _follow(self, step: Follow, input: Operator, solved: set[str], live: frozenset[str]) -> Operator:
         relationship = step.relationship

@@ -29,6 +29,8 @@ from ..plan.properties import (
 )
 from ..plan.transform import children
 from .catalog import PlanningCatalog
+from .on_demand import range_join
+from .patterns import ranges
 
 
 def join_sides(predicate: Expr, right: frozenset[str]) -> tuple[Expr, Expr] | None:
@@ -51,7 +53,7 @@ def joined_by_value(
     kept: bool,
     physical_expression: Callable[[Expr], Expr],
 ) -> Operator:
-    """Turn an uncorrelated UNWIND or CALL into a join on the equalities of the ``selection`` above it."""
+    """Turn an uncorrelated UNWIND or CALL into a join on the comparisons of the ``selection`` above it."""
     constants: tuple[str, ...] = ()
     match source:
         case Unwind(left, items, variable) if not (subqueries_in(items) or is_volatile(items)):
@@ -63,18 +65,39 @@ def joined_by_value(
             pass
         case _:
             return source
+    if constants and not _constant_columns(selection.input).issuperset(constants):
+        return source
     values: list[tuple[Expr, Expr]] = []
+    bounds: list[range_join.Bound] = []
+    may_sort = (
+        catalog.enabled("range_join") and source.estimate is not None and source.estimate.rows >= ranges.PAIRS_MIN
+    )
     for term in conjuncts(selection.predicate):
         if (sides := join_sides(term, frozenset(made))) is not None:
             values.append((physical_expression(sides[0]), physical_expression(sides[1])))
+        elif may_sort and (bound := ranges.bound_of(term, frozenset(made))) is not None:
+            bounds.append(
+                range_join.Bound(physical_expression(bound.value), bound.operator, physical_expression(bound.limit))
+            )
         elif not cannot_fail(term):
-            break  # later equalities would hide its errors
+            break  # later comparisons would hide its errors
+    # Neither join spills: the left side may write, and its constants would be spilled again with each batch.
+    if bounds:
+        catalog.use("range_join")
+        return range_join.RangeJoin(
+            left,
+            right,
+            (),
+            made,
+            values=tuple(values),
+            kept=kept,
+            may_spill=False,
+            constants=constants,
+            bounds=tuple(bounds),
+        )
     if not values or not catalog.enabled("hash_join"):
         return source
-    if constants and not _constant_columns(selection.input).issuperset(constants):
-        return source
     catalog.use("hash_join")
-    # The left side may write, and its constants would be spilled again with each batch.
     return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, may_spill=False, constants=constants)
 
 

@@ -17,8 +17,11 @@ from typing import Final
 ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
+    "range_join": "Join on inequalities by sorting one side, instead of comparing all pairs.",
+    "nearest_join": "In a range join, find only the matches next to a bound that a Top, `min`, `max` or EXISTS needs.",
     "join_from_anchor": "Match a cycle in both directions from a node that a key finds, and join the halves.",
-    "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
+    "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup or join per arm.",
+    "or_shares": "Test what an OR across several elements implies for each of them before the rest is matched.",
     "ordered_index_scan": "Read a range index in order, and stop once a Top, `min` or `max` has enough rows.",
     "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",

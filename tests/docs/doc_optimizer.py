@@ -305,6 +305,7 @@ The {count} rules are tried at each node in this order. Their descriptions and p
 | `bits` | a breadth-first search on bitsets, called `bit frontier` in VERBOSE |
 | `_r2@hop_from`, `_r2@hop_to` | the two nodes of each hop of `_r2` |
 | `; kept` | the join builds its hash table once, and reuses it for later input |
+| `; nearest 1` | the join finds only so many matches of each row, starting at its first bound |
 | `carried(x)` | a grouping key that the other keys determine, so it is not compared |
 | `in waves` | a subquery that writes runs its rows together, and those that conflict in later waves |
 | `together, or else in waves` | it first tries all rows at once with its SET items last, and falls back to waves |
@@ -316,7 +317,8 @@ A physical alternative is another way to execute part of a plan. Unlike a rule, 
 it only if its estimated cost is lower.
 
 Not every child in a plan runs. The last child of `OrderedIndexScan` and of `FactorisedAggregation` is the ordinary
-plan, kept as a fallback. A third child of `Merge` finds the candidates for a whole batch, in place of the second.
+plan, kept as a fallback. A third child of `RangeJoin` continues from the nodes that an index finds.
+A third child of `Merge` finds the candidates for a whole batch, in place of the second.
 `SetChoice` runs one of its two children, depending on the degrees that it finds.
 Without an alternative, the planner takes the next cheapest plan, which may differ in other ways: without
 `expand_halves`, the example gets a `Fold` instead of a hash join.

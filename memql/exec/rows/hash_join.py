@@ -35,8 +35,8 @@ from ..runtime.spill import Spill
 from ..runtime.traversal import degree_slices, element_slots
 from .hash_table import Table
 
-_HASH: Final = " hash "
-"""The name prefix of the temporary columns that hold hashes of join values."""
+KEY_PREFIX: Final = " hash "
+"""The name prefix of the temporary columns that hold join values or their hashes."""
 
 
 class Half(Struct):
@@ -111,14 +111,12 @@ class HashJoin(Operator):
         """Drop rows with a null key and add a hash column for each join value."""
         evaluators = self._values[side]
         for batch in batches:
-            live = _live(batch, self.keys)
-            if len(live) != batch.length:
-                batch = batch.take(live)
+            batch = without_null_keys(batch, self.keys)
             for number, evaluate in enumerate(evaluators):
                 column = context.typed(evaluate(batch, context))
-                batch = batch.with_columns({f"{_HASH}{number}": hash_column(column)})
-            if evaluators and len(live := _live(batch, self._hash_names)) != batch.length:
-                batch = batch.take(live)
+                batch = batch.with_columns({f"{KEY_PREFIX}{number}": hash_column(column)})
+            if evaluators:
+                batch = without_null_keys(batch, self._hash_names)
             if batch.length:
                 yield batch
 
@@ -128,7 +126,7 @@ class HashJoin(Operator):
 
     @property
     def _hash_names(self) -> tuple[str, ...]:
-        return tuple(f"{_HASH}{number}" for number in range(len(self.values)))
+        return tuple(f"{KEY_PREFIX}{number}" for number in range(len(self.values)))
 
     def _matched(
         self,
@@ -264,8 +262,8 @@ class HashJoin(Operator):
             yield self._pairs(batch, built, positions, rows)
 
     def _pairs(self, batch: Batch, built: Batch, positions: IntArray, rows: IntArray) -> Batch:
-        if self.values:
-            batch = batch.only([name for name in batch.columns if not name.startswith(_HASH)])
+        if not self.keys or self.values:
+            batch = batch.only([name for name in batch.columns if not name.startswith(KEY_PREFIX)])
         if not self.shown:
             # No right column is read, so add up the matches as weights.
             weights = np.ones(len(rows), np.int64) if built.weight is None else built.weight.take(rows)
@@ -287,8 +285,11 @@ class HashJoin(Operator):
     def _condition(self, sides: tuple[Expr, Expr]) -> str:
         return " = ".join(map(show, sides))
 
+    def _conditions(self) -> list[str]:
+        return [*map(show_variable, self.keys), *map(self._condition, self.values)]
+
     def describe(self) -> str:
-        on = [*map(show_variable, self.keys), *map(self._condition, self.values)]
+        on = self._conditions()
         text = f"on {', '.join(on)}" if on else "each with each"
         if self.shown:
             text += f" with {', '.join(map(show_variable, self.shown))}"
@@ -306,14 +307,14 @@ def _integers(column: Column) -> IntArray:
     return column.data
 
 
-def _live(batch: Batch, keys: Sequence[str]) -> IntArray:
-    """Return the positions of the rows that have no null key."""
+def without_null_keys(batch: Batch, keys: Sequence[str]) -> Batch:
+    """Drop the rows that have a null in one of the columns ``keys``."""
     keep: BoolArray | None = None
     for name in keys:
         nulls = batch.columns[name].nulls()
         if nulls is not None:
             keep = ~nulls if keep is None else keep & ~nulls
-    return np.arange(batch.length) if keep is None else np.flatnonzero(keep)
+    return batch if keep is None or keep.all() else batch.take(np.flatnonzero(keep))
 
 
 def relationships_apart(left: Column, right: Column, positions: IntArray, rows: IntArray) -> BoolArray:

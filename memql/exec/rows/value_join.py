@@ -15,6 +15,7 @@ from operator import itemgetter
 from typing import Any, Final
 
 import numpy as np
+from msgspec import Struct, field
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray
@@ -22,7 +23,7 @@ from memoradb.core.errors import LimitError, MemQLError, TypeMismatch
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.weights import summed
 
-from ...kernels.compile import compile_predicate
+from ...kernels.compile import Evaluator, compile_expression, compile_predicate
 from ...plan.expr import Call, Expr, Variable, conjunction
 from ...plan.printer import show
 from ..runtime.context import Context, Held
@@ -37,10 +38,18 @@ START_ROWS: Final = 4_096
 FEW_ROWS: Final = 8
 """A bucket with more rows than this holds duplicate keys rather than collisions."""
 
-_FAILURES: Final = (MemQLError, LimitError)
+FAILURES: Final = (MemQLError, LimitError)
 
 
-class _Progress:
+class Key(Struct, frozen=True):
+    """One condition of a join: ``test`` is true for a right row if its column ``name`` has the value of ``left``."""
+
+    name: str
+    left: Expr
+    test: Expr
+
+
+class Progress:
     """The frame of the right side, its scans so far, and the outcome of building the table."""
 
     __slots__ = ("failed", "frame", "half", "scans", "too_large")
@@ -69,14 +78,22 @@ class ValueJoin(HashJoin):
     keys_only: bool = False
     listed: int | None = None
     constants: tuple[str, ...] = ()
-    _equal: Callable[[Batch, Context], IntArray] | None = None
+    _left_keys: dict[str, Evaluator] = field(default_factory=dict)
+    _matching: Callable[[Batch, Context], IntArray] | None = None
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        pairs = zip(self._hash_names, self.values, strict=True)
-        terms = [(Variable(name), its) if self.listed == 1 else (its, Variable(name)) for name, (_, its) in pairs]
+        keys = self._keys()
+        self._left_keys = {key.name: compile_expression(key.left) for key in keys}
+        self._matching = compile_predicate(conjunction(tuple(key.test for key in keys)))
+
+    def _keys(self) -> list[Key]:
         operator = "=" if self.listed is None else "IN"
-        self._equal = compile_predicate(conjunction(tuple(Call(operator, sides) for sides in terms)))
+        keys: list[Key] = []
+        for name, (mine, its) in zip(self._hash_names, self.values, strict=True):
+            sides = (Variable(name), its) if self.listed == 1 else (its, Variable(name))
+            keys.append(Key(name, mine, Call(operator, sides)))
+        return keys
 
     def _condition(self, sides: tuple[Expr, Expr]) -> str:
         if self.listed is None:
@@ -88,7 +105,7 @@ class ValueJoin(HashJoin):
         return "HashJoin"
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        progress = context.memo.setdefault(id(self), _Progress()) if self.kept else _Progress()
+        progress = context.memo.setdefault(id(self), Progress()) if self.kept else Progress()
         left = context.batches(self.left, frame)
         with context.held() as memory:
             for batch in left:
@@ -111,9 +128,9 @@ class ValueJoin(HashJoin):
                     else:
                         yield from self._scanned(piece, frame.demand, progress, context)
 
-    def _few(self, batch: Batch, progress: _Progress, context: Context) -> Iterator[Batch] | None:
+    def _few(self, batch: Batch, progress: Progress, context: Context) -> Iterator[Batch] | None:
         """Join several probe rows in one scan; return None if there are too many pairs or anything fails."""
-        assert self._equal is not None
+        assert self._matching is not None
         rows_max = min(START_ROWS // FEW_ROWS, context.rows_max) // batch.length
         if batch.length == 1 or progress.half is not None or self.right.estimate is None:
             return None
@@ -125,28 +142,32 @@ class ValueJoin(HashJoin):
             if len(found) != 1 or found[0].length > rows_max:
                 return None
             positions, rows = np.divmod(np.arange(batch.length * found[0].length), found[0].length)
-            keys = [context.lifted(evaluate(batch, context).values()).take(positions) for evaluate in self._values[0]]
-            equal = self._equal(
-                found[0].take(rows).with_columns(dict(zip(self._hash_names, keys, strict=True))), context
-            )
-        except _FAILURES:
+            keys = {
+                name: context.lifted(evaluate(batch, context).values()).take(positions)
+                for name, evaluate in self._left_keys.items()
+            }
+            equal = self._matching(found[0].take(rows).with_columns(keys), context)
+        except FAILURES:
             return None
         return self._kept_pairs(batch, found[0], positions.take(equal), rows.take(equal), None)
 
-    def _scans_next(self, rows: int, frame: Frame, progress: _Progress, memory: Held, context: Context) -> bool:
+    def _scans_next(self, rows: int, frame: Frame, progress: Progress, memory: Held, context: Context) -> bool:
         """Return whether the first of ``rows`` probe rows should scan; build the table when that stops paying off."""
         if progress.half is None and not progress.failed and not progress.too_large:
-            least = rows if frame.demand is None else min(rows, frame.n) * self._share(START_ROWS)
-            if progress.scans + least <= self.scans_max:
+            if progress.scans + self._least_scans(rows, frame) <= self.scans_max:
                 return True
             self._build(progress, memory, context)
         return progress.failed or (progress.too_large and not self.may_spill)
+
+    def _least_scans(self, rows: int, frame: Frame) -> float:
+        """Estimate the least work for ``rows`` probe rows without the table, in whole scans."""
+        return rows if frame.demand is None else min(rows, frame.n) * self._share(START_ROWS)
 
     def _share(self, rows: int) -> float:
         """Estimate the fraction of a whole scan that reading ``rows`` rows amounts to."""
         return 1.0 if self.right.estimate is None else rows / max(self.right.estimate.rows, rows)
 
-    def _build(self, progress: _Progress, memory: Held, context: Context) -> None:
+    def _build(self, progress: Progress, memory: Held, context: Context) -> None:
         held: list[Batch] = []
         try:
             # Read to the end even if the rows do not fit, to learn whether any of them fails.
@@ -160,26 +181,31 @@ class ValueJoin(HashJoin):
                         memory.keep_only(0)
             if not progress.too_large:
                 half = self._half(held, False, memory, context)
-                if self.keys_only and half.table is not None and half.table.counts.max() > FEW_ROWS:
+                if self._may_merge and half.table is not None and half.table.counts.max() > FEW_ROWS:
                     held = [self._merged(batch, context) for batch in held]
                     memory.keep_only(sum(map(batch_bytes, held)))
                     half = self._half(held, False, memory, context)
                 progress.half = half
-        except _FAILURES:
+        except FAILURES:
             progress.failed = True
             memory.keep_only(0)
         if self.kept:
             context.hold(memory.passed_on())  # until the statement ends
 
+    @property
+    def _may_merge(self) -> bool:
+        """Whether right rows with equal hashes can stand for each other."""
+        return self.keys_only
+
     def _merged(self, batch: Batch, context: Context) -> Batch:
         """Replace the right rows that have equal keys by one weighted row."""
-        assert self._equal is not None
+        assert self._matching is not None
         context.check()
         hashes = key_hashes([batch.columns[name] for name in self._hash_names], None, batch.length)
         _, firsts, groups = np.unique(hashes, return_index=True, return_inverse=True)
         first, into = firsts.take(groups), np.arange(batch.length)
         keys = [evaluate(batch, context).take(first) for evaluate in self._values[1]]
-        equal = self._equal(batch.with_columns(dict(zip(self._hash_names, keys, strict=True))), context)
+        equal = self._matching(batch.with_columns(dict(zip(self._hash_names, keys, strict=True))), context)
         into[equal] = first.take(equal)
         weight = summed(np.ones(batch.length, np.int64) if batch.weight is None else batch.weight, into, batch.length)
         kept = np.flatnonzero(weight)
@@ -208,7 +234,7 @@ class ValueJoin(HashJoin):
                 if len(items):
                     yield batch.take(rows.take(items)).with_columns({self._hash_names[0]: hashes.take(items)})
 
-    def _right_hashed(self, progress: _Progress, context: Context) -> Iterator[Batch]:
+    def _right_hashed(self, progress: Progress, context: Context) -> Iterator[Batch]:
         return self._hashed(context.batches(self.right, progress.frame), 1, context)
 
     def _probes(self, batch: Batch, context: Context) -> Iterator[tuple[Batch, bool]]:
@@ -216,7 +242,7 @@ class ValueJoin(HashJoin):
         try:
             pieces = self._hashed(iter([batch]), 0, context)
             first = list(islice(pieces, 1))  # evaluates the keys of the whole batch
-        except _FAILURES:
+        except FAILURES:
             context.check()
             if batch.length == 1:
                 yield batch, False
@@ -243,7 +269,7 @@ class ValueJoin(HashJoin):
             starts, counts = starts + now, np.where(demand.satisfied.take(rows), 0, counts - now)
             size *= DEMAND_GROWTH
 
-    def _scanned(self, row: Batch, demand: Demand | None, progress: _Progress, context: Context) -> Iterator[Batch]:
+    def _scanned(self, row: Batch, demand: Demand | None, progress: Progress, context: Context) -> Iterator[Batch]:
         """Yield the matches of one probe row by running the right side."""
         owner, whole = int(row.rows()[0]), progress.scans + 1.0
         if demand is not None and demand.satisfied[owner]:
@@ -261,18 +287,18 @@ class ValueJoin(HashJoin):
         progress.scans = whole
 
     def _candidates(self, row: Batch, right: Batch, context: Context) -> IntArray:
-        """Return the positions in ``right`` whose keys equal those of ``row``; all positions if a key fails."""
-        assert self._equal is not None
+        """Return the positions in ``right`` that match the keys of ``row``; all positions if a key fails."""
+        assert self._matching is not None
         try:
             keys: dict[str, Column] = {
                 name: ConstantColumn(evaluate(row, context).item(0), right.length)
-                for name, evaluate in zip(self._hash_names, self._values[0], strict=True)
+                for name, evaluate in self._left_keys.items()
             }
-            return self._equal(right.with_columns(keys), context)
-        except _FAILURES:
+            return self._matching(right.with_columns(keys), context)
+        except FAILURES:
             return np.arange(right.length)
 
-    def _partitioned(self, left: Iterator[Batch], progress: _Progress, context: Context) -> Iterator[Batch]:
+    def _partitioned(self, left: Iterator[Batch], progress: Progress, context: Context) -> Iterator[Batch]:
         """Join on disk, up to each row whose key fails."""
         probes = (probe for batch in left for probe in self._probes(batch, context))
         for hashed, run in groupby(probes, key=itemgetter(1)):

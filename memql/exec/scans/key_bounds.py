@@ -36,9 +36,9 @@ def compile_bounds(predicate: Expr, key: Expr) -> Bounds | None:
         case Call("STARTS WITH", (left, right)) if left == key:
             return _from_value(right, lambda value: Interval.starting_with(value) if type(value) is str else NOTHING)
         case Call(operator, (left, right)) if operator in MIRRORED and left == key:
-            return _from_value(right, lambda value: _compared(operator, value))
+            return _from_value(right, lambda value: compared(operator, value))
         case Call(operator, (left, right)) if operator in MIRRORED and right == key:
-            return _from_value(left, lambda value: _compared(MIRRORED[operator], value))
+            return _from_value(left, lambda value: compared(MIRRORED[operator], value))
         case _:
             return None
 
@@ -50,6 +50,7 @@ def _from_value(operand: Expr, interval_of: Callable[[Value], Interval]) -> Boun
     return lambda context: interval_of(evaluate(Batch({}, 1), context).item(0))
 
 
-def _compared(operator: str, value: Value) -> Interval:
+def compared(operator: str, value: Value) -> Interval:
+    """Enclose the values ``x`` for which ``x operator value`` may be true."""
     bound = RangeBound(value, "=" in operator)
     return Interval.between(None if "<" in operator else bound, None if ">" in operator else bound)

@@ -27,6 +27,7 @@ from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, UpdateItem
 from ..paths.expand import Expand, ExpandInto, ProjectEndpoints
+from ..ranges.range_join import RangeJoin, Seek
 from ..rows.aggregate import Aggregation
 from ..rows.distinct import Distinct
 from ..rows.eager import Eager
@@ -61,7 +62,7 @@ _ROW_OPERATORS: Final = (
 """These read only the elements in their input, which the operators that bound them have marked."""
 _NODE_SEARCHES: Final = (NodeIndexSeek, NodeIndexSearch, NodeIndexRange, NodeIndexPrefix, NodeById, NodeScan)
 TRACEABLE: Final = frozenset(
-    (*_ROW_OPERATORS, *_NODE_SEARCHES, Expand, ExpandInto, ProjectEndpoints, Create, Merge, Update, Delete)
+    (*_ROW_OPERATORS, *_NODE_SEARCHES, Expand, ExpandInto, ProjectEndpoints, RangeJoin, Create, Merge, Update, Delete)
 )
 
 MARKS_PER_ROW_MAX: Final = 512
@@ -175,7 +176,7 @@ class Footprints:
                 self._mark_bound(running.operator, batch)
             finally:
                 stack.pop()
-            if stack and getattr(stack[-1].operator, "input", None) is running.operator:
+            if stack and _searching_input(stack[-1].operator) is running.operator:
                 self._mark_sought(stack[-1].operator, batch)
             yield batch
 
@@ -212,7 +213,7 @@ class Footprints:
                 self._mark_scan(self._indexes[index].labels[0], batch)
             case NodeIndexSearch():
                 self._mark_scan(_ANY, batch)
-            case NodeScan(labels=labels):
+            case NodeScan(labels=labels) | RangeJoin(seek=Seek(labels=labels)):
                 self._mark_scan(labels[0] if labels else _ANY, batch)
                 return  # its other labels can change only on nodes of the first
             case Expand():
@@ -393,3 +394,8 @@ def _hashes(columns: list[list[Value]]) -> IntArray:
     """Return a number for each row of values, which is the same where the values are equal."""
     keys = zipped([hashable(values) for values in columns], len(columns[0]))
     return np.fromiter(map(hash, keys), np.int64, len(keys))
+
+
+def _searching_input(operator: Operator) -> Operator | None:
+    """Return the child for whose rows an operator may search the graph."""
+    return operator.left if isinstance(operator, RangeJoin) else getattr(operator, "input", None)

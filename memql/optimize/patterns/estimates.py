@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import prod
 from typing import Final
 
 from memoradb.storage.view import Direction, Follows
@@ -9,8 +10,10 @@ from memoradb.storage.view import Direction, Follows
 from ...cost.cardinality import degree, degree_of_reached, label_rows
 from ...cost.constants import RARE_SHARE
 from ...cost.corrections import part_of_degree
+from ...plan.expr import Expr, Or
 from .access_path import AccessPath
 from .bitsets import PatternIndex
+from .or_shares import shares_of
 from .partial_plan import State
 from .parts import name_of, part_of_follow
 from .steps import Follow
@@ -183,13 +186,22 @@ class Estimates:
             before = self._tested_share(subject, same, met_by) if same else 1.0
             return min(1.0, self._tested_share(subject, same | 1 << number, met_by) / max(before, 1e-12))
         if not same:
-            return self._pattern.selectivity.of(self._pattern.graph.predicates[number])
+            return self._beyond_implied(self._pattern.graph.predicates[number])
         found = self._known_shares.get((number, same))
         if found is None:
             predicates = self._pattern.graph.predicates
             found = self._pattern.selectivity.given(predicates[number], [predicates[other] for other in bits(same)])
             self._known_shares[number, same] = found
         return found
+
+    def _beyond_implied(self, predicate: Expr) -> float:
+        """Estimate the selectivity of a predicate among the rows that the pattern's tests of its shares have left."""
+        selectivity = self._pattern.selectivity
+        kept = selectivity.of(predicate)
+        if not isinstance(predicate, Or):
+            return kept
+        implied = [share for share in shares_of(predicate) if share in self._pattern.graph.predicates]
+        return min(1.0, kept / max(prod(map(selectivity.of, implied)), 1e-12))
 
     def share(self, variable: str, path: AccessPath | None = None) -> float:
         """Estimate the selectivity of a node's own predicates, except those that ``path`` enforces."""

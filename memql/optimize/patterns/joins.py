@@ -1,4 +1,4 @@
-"""Combine two partial plans with a hash join or a cross product."""
+"""Combine two partial plans with a hash join, a range join or a cross product."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
+from ...cost.selectivity import RANGE_OPERATORS
 from ...plan.expr import Call, Expr, Variable, free_variables
 from ...plan.failure import cannot_fail, failing_parts
 from ...plan.pattern import PatternRelationship
@@ -20,6 +21,7 @@ from .bitsets import PatternIndex
 from .estimates import Estimates
 from .extensions import Extensions
 from .partial_plan import State
+from .ranges import Ranges
 from .steps import (
     Follow,
     Join,
@@ -35,11 +37,18 @@ SOUGHT_ROWS_MAX: Final = 32
 HASH_CACHED_ROWS: Final = 65_536
 """The number of hash table rows that fit into the processor cache."""
 
+_JOINING: Final = RANGE_OPERATORS | {"=", "IN"}
+
 
 class Joins:
-    """Generates and costs the joins between partial plans for one pattern graph."""
+    """Generates and costs the joins between partial plans for one pattern graph.
 
-    def __init__(self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions) -> None:
+    Unless the consumer ``needs_all_rows``, it may stop after a few.
+    """
+
+    def __init__(
+        self, pattern: PatternIndex, estimates: Estimates, extensions: Extensions, needs_all_rows: bool
+    ) -> None:
         self._pattern = pattern
         self._costs = pattern.catalog.costs
         self._estimates = estimates
@@ -50,16 +59,20 @@ class Joins:
         """Maps the ``id`` of each Join step to the step and the plan of its build side."""
         self._sides: list[tuple[int, int, int, tuple[Expr, Expr]]] = []
         """Each equality or IN in both directions: its number, the bitset that each side reads, and the sides."""
+        self._ranges = Ranges(pattern, estimates, needs_all_rows)
         paired = 0  # the variables of earlier operands that only a pair of rows can make fail, which a join would hide
         for number, predicate in enumerate(pattern.graph.predicates):
             match predicate:
                 case Call("IN", (_, Variable())):
                     pass  # usually one long list for all rows, which the IN kernel hashes
-                case Call("=" | "IN", (one, other)) if pattern.reads[number].bit_count() > 1:
+                case Call(operator, (one, other)) if operator in _JOINING and pattern.reads[number].bit_count() > 1:
                     mine, its = (pattern.mask_of(free_variables(side)) for side in (one, other))
                     hides = mine & paired and its & paired
-                    if mine and its and not mine & its and not hides and pattern.catalog.enabled("hash_join"):
-                        self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
+                    if mine and its and not mine & its and not hides:
+                        if operator in RANGE_OPERATORS:
+                            self._ranges.add(number, predicate)
+                        elif pattern.catalog.enabled("hash_join"):
+                            self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
                 case _:
                     pass
             for part in failing_parts(predicate) if pattern.reads[number].bit_count() > 1 else ():
@@ -203,7 +216,7 @@ class Joins:
         return at, tuple(keys), match
 
     def crossed(self, left: State, part: State, may_join: bool) -> list[State]:
-        """Return the nested-loop and hash plans that combine ``left`` with an independent ``part``, unfiltered."""
+        """Return the nested loops and joins that combine ``left`` with an independent ``part``, unfiltered."""
         equal = self._equalities(left, part)
         if equal and not any(self._sought >> number & 1 for number in equal):
             return [self._by_value(left, part, equal)]
@@ -231,7 +244,19 @@ class Joins:
             reached.append(self._after(left, Join((), ()), part, rows, work))
         if len(reached) > 1 and not self._pattern.catalog.enabled("expand_halves"):
             del reached[0]
+        if not equal and (ranged := self._by_range(left, part, {})) is not None:
+            reached.append(ranged)
         return reached
+
+    def replaces_lookup(self, joined: State) -> bool:
+        """Return whether a plan ends in a join that makes a lookup for each input row, until a table is cheaper.
+
+        That lookup alone is then never much better, although its price for a single row may be lower.
+        """
+        step = None if joined.last is None else joined.last.step
+        if not isinstance(step, Join) or step.seek is None:
+            return False
+        return bool(self._pattern.mask_of(step.seek.needs) & self._pattern.input)
 
     def by_value(self, left: State, rights: Sequence[State]) -> Iterator[Sequence[State]]:
         """Yield the joins of ``left`` with those ``rights`` that no relationship or index lookup connects to it."""
@@ -258,6 +283,8 @@ class Joins:
             equal, listed = {number: equal[number]}, int(equal[number][1] is lists[number])
         else:
             equal = {number: sides for number, sides in equal.items() if number not in lists}
+        if listed is None and (ranged := self._by_range(left, part, equal)) is not None:
+            return ranged
         for number in equal:
             rows *= self._estimates.share_kept(number, left)
         read = part.cost + part.rows * costs.call_ns * sum(not is_cheap(its) for _, its in equal.values())
@@ -270,6 +297,15 @@ class Joins:
         joined = self._after(left, step, part, rows, min(hashed, max(1.0, left.rows) * scan))
         for number in equal:
             joined.keyed |= 1 << number  # a filter follows, because hashes can collide and keys can fail
+        return joined
+
+    def _by_range(self, left: State, part: State, equal: dict[int, tuple[Expr, Expr]]) -> State | None:
+        """Append a range join with the equalities ``equal``, if the plans have inequalities that are worth one."""
+        found = self._ranges.join(left, part, equal) if part.rows <= BUILD_ROWS_MAX else None
+        if found is None:
+            return None
+        joined = self._after(left, found.step, part, found.rows, found.work)
+        joined.keyed |= found.predicates
         return joined
 
     def _equalities(self, left: State, part: State) -> dict[int, tuple[Expr, Expr]]:

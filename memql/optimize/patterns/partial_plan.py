@@ -18,7 +18,7 @@ class State(Struct):
     done: int
     """The bitset of the predicates that are applied."""
     keyed: int
-    """The bitset of the predicates that are the keys of a value join. ``rows`` accounts for them."""
+    """The bitset of the predicates that are the conditions of a join by values. ``rows`` accounts for them."""
     rows: float
     cost: float
     last: Costed | None = None

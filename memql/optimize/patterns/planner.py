@@ -65,7 +65,7 @@ class PatternPlanner:
         self._pattern = PatternIndex(graph, catalog, available)
         self._estimates = Estimates(self._pattern)
         self._extensions = Extensions(self._pattern, self._estimates)
-        self._joining = Joins(self._pattern, self._estimates, self._extensions)
+        self._joining = Joins(self._pattern, self._estimates, self._extensions, needs_all_rows=joins)
         self._may_join = joins and catalog.enabled("hash_join")
         paths = chain(*self._pattern.paths.values(), (path for _, path in self._pattern.relationship_paths))
         self._may_cross = any(path.needs and path.rows > 1.0 for path in paths)
@@ -217,12 +217,13 @@ class PatternPlanner:
         lefts = best.get(first, ())
         may_cross = (self._may_cross or bool(self._pattern.slow)) and self._is_worth_crossing(first, second)
         for left in lefts:
-            for states in self._extensions.extended(left, second):
-                self._offer(best, key, states)
-            if may_cross:
-                for right in best.get(second, ()):
-                    for crossed in self._joining.crossed(left, right, False):
-                        self._offer(best, key, self._extensions.closed(crossed, None))
+            parts = best.get(second, ()) if may_cross else ()
+            crossed = [state for right in parts for state in self._joining.crossed(left, right, False)]
+            if self._pattern.slow or not any(map(self._joining.replaces_lookup, crossed)):
+                for states in self._extensions.extended(left, second):
+                    self._offer(best, key, states)
+            for state in crossed:
+                self._offer(best, key, self._extensions.closed(state, None))
             for states in self._joining.by_value(left, best.get(second, ())):
                 self._offer(best, key, states)
             if not self._may_join:
@@ -286,10 +287,15 @@ class PatternPlanner:
                 parts.append(part)
         for part in sorted(parts, key=lambda p: p.rows):
             if not part.bound & state.bound & ~self._pattern.input:
-                ways = sorted(self._joining.crossed(state, part, self._may_join), key=lambda s: s.cost)
-                for other in ways[1:]:
+                # The ways leave different numbers of pairs to the filters, so these count too.
+                ways = [
+                    (self._extensions.closed(way, None)[0], way)
+                    for way in self._joining.crossed(state, part, self._may_join)
+                ]
+                ways.sort(key=lambda way: way[0].cost)
+                for _, other in ways[1:]:
                     self._remember(other)
-                state = self._extensions.closed(ways[0], None)[0]
+                state = ways[0][0]
         return state if self._pattern.is_whole(state) else self._greedy(state)
 
     def _recorded(self, state: State) -> tuple[Costed, ...]:

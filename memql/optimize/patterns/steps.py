@@ -5,7 +5,7 @@ A ``Join`` holds the steps of its build side. ``physical_match`` turns steps int
 
 from __future__ import annotations
 
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from msgspec import Struct
 
@@ -18,6 +18,9 @@ from ...plan.pattern import PatternRelationship
 from ...plan.printer import show, show_variable
 from ...plan.tree import TreeNode
 from .access_path import AccessPath
+
+if TYPE_CHECKING:
+    from ...exec.ranges.range_join import Bound
 
 
 class BindNode(Struct, frozen=True):
@@ -139,6 +142,15 @@ class Join(Struct, frozen=True):
     listed: int | None = None
     from_anchor: bool = False
     """Both sides look up the same node, which is among the keys."""
+    bounds: tuple[Bound, ...] = ()
+    """The inequalities of a range join."""
+    seek: AccessPath | None = None
+    """What may replace the label scan that starts the build side of a range join, for one probe row."""
+
+    @property
+    def sides(self) -> list[tuple[Expr, Expr]]:
+        """The probe and build expressions of each equality and inequality."""
+        return [*self.values, *((bound.limit, bound.value) for bound in self.bounds)]
 
     @property
     def binds(self) -> frozenset[str]:
@@ -194,6 +206,7 @@ def shown(step: Step) -> str:
             return "intersect " + ", ".join(map(_arrow, legs))
         case Join(_, keys, _, values):
             on = [*map(show_variable, keys), *(f"{show(mine)} = {show(its)}" for mine, its in values)]
+            on += [f"{show(bound.value)} {bound.operator} {show(bound.limit)}" for bound in step.bounds]
             return f"join on {', '.join(on)}" if on else "join each with each"
         case Project(relationship):
             return f"ends of {show_variable(relationship.variable)}"

@@ -26,6 +26,7 @@ from tests.memql.plan_cases import PlanCases
         "optional_joins",
         "ordered_scans",
         "path_selectors",
+        "range_joins",
         "reachability",
         "repetitions",
         "row_by_row",

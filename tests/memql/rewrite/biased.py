@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, TypeAlias
 
-from memoradb.fuzz.strategies import collecting, named_conditions
+from memoradb.fuzz.strategies import collecting, named_conditions, unequal_joins
 from memoradb.fuzz.strategies.drawing import Draw
 from memoradb.fuzz.strategies.expressions import Expressions
 from memoradb.fuzz.strategies.grouped_matches import grouped_match
@@ -558,6 +558,19 @@ def hash_join(p: Pieces) -> str:
     return f"MATCH {parts} WHERE {a} = {b} AND {p.either('n')} RETURN n.id AS i, m.id AS j"
 
 
+def range_join(p: Pieces) -> str:
+    return unequal_joins.range_query(p.draw)
+
+
+def nearest_join(p: Pieces) -> str:
+    return unequal_joins.nearest_query(p.draw)
+
+
+def or_shares(p: Pieces) -> str:
+    arms = [f"{p.simple('n')} AND {p.either('m')}" for _ in range(p.draw.integer(2, 3))]
+    return f"{p.one(('', 'OPTIONAL '))}MATCH {p.chain('n', 'm')} WHERE {' OR '.join(arms)} RETURN n, m"
+
+
 def join_from_anchor(p: Pieces) -> str:
     key = p.one(("a.id = {}", "a.x = {}", "id(a) = {}")).format(p.draw.integer(0, 3))
     cycle = "(a:A)" + "".join(f"{p.one((p.arrow(), '--'))}({name})" for name in p.one(("bca", "bcda")))
@@ -596,6 +609,8 @@ def expand_into(p: Pieces) -> str:
 
 
 def index_union(p: Pieces) -> str:
+    if p.chance(30):
+        return unequal_joins.or_query(p.draw)
     if p.chance(25):
         return f"MATCH (m) MATCH {p.hop('a', 'b', 'r')} WHERE id(a) = id(m) OR id(b) = id(m) RETURN m, a, r"
     kind, pattern = p.one(
@@ -989,6 +1004,9 @@ BIASED: Final[dict[str, Biased]] = {
         shared_hops,
         shared_join,
         hash_join,
+        range_join,
+        nearest_join,
+        or_shares,
         join_from_anchor,
         multiway_intersection,
         filter_adjacency,

@@ -31,7 +31,7 @@ from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.paths import DEEP_PATHS
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
-from memoradb.memql.optimize.patterns import lookups, repetitions
+from memoradb.memql.optimize.patterns import lookups, or_shares, ranges, repetitions
 from memoradb.memql.optimize.sets import planning, sites
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
@@ -42,6 +42,7 @@ from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
 QUERIES_PER_GRAPH = 20
 NEED_INDEXES = ("ordered_index_scan", "join_from_anchor", "order_by_distance_to_knn")
+NEEDS = {"join_from_anchor": ("hash_join", "expand_halves"), "nearest_join": ("range_join", "order_by_limit_to_top")}
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
 ANSWERED_SHARE = 0.4
@@ -131,7 +132,7 @@ class Watched:
 def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
     once = CompileOnce(monkeypatch)
-    others = all_but((name, "hash_join", "expand_halves") if name == "join_from_anchor" else (name,))
+    others = all_but((name, *NEEDS.get(name, ())))
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
@@ -154,6 +155,10 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(algebra, "KEPT_DEGREE_MIN", 2)
         monkeypatch.setattr(evaluation, "SAVED_NS_MIN", -math.inf)
         monkeypatch.setattr(planning, "FURTHER_HOPS_NS_MIN", 0)
+    if name in ("range_join", "nearest_join", "index_union"):
+        monkeypatch.setattr(ranges, "PAIRS_MIN", 0)
+    if name == "or_shares":
+        monkeypatch.setattr(or_shares, "KEPT_SHARE_MAX", 1.0)
     if name == "type_scan":
         monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)

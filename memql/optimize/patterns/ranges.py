@@ -1,0 +1,154 @@
+"""Find the inequalities between two partial plans, and price a range join on them."""
+
+from __future__ import annotations
+
+from itertools import chain
+from typing import TYPE_CHECKING, Final
+
+from msgspec import Struct
+
+from ...cost.selectivity import RANGE_OPERATORS
+from ...plan.expr import MIRRORED, Call, Expr, free_variables
+from ...rewrite.substitution import is_cheap
+from ..on_demand import range_join, value_join
+from .access_path import AccessPath
+from .bitsets import PatternIndex
+from .estimates import Estimates
+from .partial_plan import State
+from .steps import BindNode, Join
+
+if TYPE_CHECKING:
+    from ...exec.ranges.range_join import Bound
+
+PAIRS_MIN: Final = 50_000
+"""The fewest pairs for which a join on inequalities or on OR is planned. A filter tests that many in a millisecond."""
+
+INPUT_ROWS_GUESS: Final = 1_000.0
+"""A join with the input of a pattern is priced for at least this many rows.
+
+A subquery does not know how often it runs, and one plan serves lists of any length. The guess is safe, since the join
+builds its table only once it has had enough rows.
+"""
+
+BOUNDS_MAX: Final = 4
+"""The most inequalities that one join applies, as for a point in a box. A filter tests any others."""
+
+
+class PricedJoin(Struct, frozen=True):
+    """A step with its output rows and its cost, and the bitset of the predicates that it joins on."""
+
+    step: Join
+    rows: float
+    work: float
+    predicates: int
+
+
+class Ranges:
+    """The inequalities of one pattern that may join two of its parts."""
+
+    def __init__(self, pattern: PatternIndex, estimates: Estimates, needs_all_rows: bool) -> None:
+        self._pattern = pattern
+        self._estimates = estimates
+        self._needs_all_rows = needs_all_rows
+        self._inequalities: dict[int, Call] = {}
+
+    def add(self, number: int, inequality: Call) -> None:
+        """Record a predicate whose sides read different variables."""
+        if self._pattern.catalog.enabled("range_join"):
+            self._inequalities[number] = inequality
+
+    def join(self, left: State, part: State, equal: dict[int, tuple[Expr, Expr]]) -> PricedJoin | None:
+        """Price a join that builds on ``part``; return None if it cannot pay, or is no better than ``equal`` alone."""
+        bounds = self._bounds(left, part)
+        if not bounds:
+            return None
+        pattern = self._pattern
+        costs = pattern.catalog.costs
+        predicates = sum(1 << number for number in chain(equal, bounds))
+        seek = self._seek(left, part)
+        # Such a join would scan for a single row, where an index has its matches at once.
+        ignores_index = seek is None and self._is_indexed(predicates)
+        if ignores_index and not self._needs_all_rows:
+            return None
+        probes = max(left.rows, 1.0)
+        if not ignores_index and any(pattern.reads[number] & pattern.input for number in bounds):
+            probes = max(probes, INPUT_ROWS_GUESS)
+
+        candidates = part.rows
+        for number in equal:
+            candidates *= self._estimates.share_kept(number, left)
+        if probes * candidates < PAIRS_MIN:
+            return None
+        matches = candidates
+        for number in bounds:
+            matches *= self._estimates.share_kept(number, left)
+
+        sort_ns = part.rows * len(bounds) * costs.range_build_ns
+        search_ns = len(bounds) * costs.range_probe_ns
+        rejected_ns = (candidates - matches) * (costs.hash_row_ns + costs.filter_row_ns)
+        if equal and sort_ns + probes * search_ns >= probes * rejected_ns:
+            return None
+
+        sides = [*equal.values(), *((bound.limit, bound.value) for bound in bounds.values())]
+        hash_ns = len(equal) * costs.value_hash_ns
+        read_ns = part.cost + part.rows * costs.call_ns * sum(not is_cheap(its) for _, its in sides)
+        scan_ns = read_ns + (value_join.START_ROWS + part.rows) * costs.filter_row_ns
+        build_ns = read_ns + sort_ns + part.rows * hash_ns
+        probe_ns = search_ns + hash_ns + costs.call_ns * sum(not is_cheap(mine) for mine, _ in sides)
+        row_ns = build_ns / probes + probe_ns + matches * costs.hash_row_ns
+        step = Join(
+            right=(),
+            keys=(),
+            values=tuple(equal.values()),
+            scans_max=max(1.0, build_ns / scan_ns),
+            bounds=tuple(bounds.values()),
+            seek=seek,
+        )
+        return PricedJoin(step, left.rows * matches, max(left.rows, 1.0) * row_ns, predicates)
+
+    def _bounds(self, left: State, part: State) -> dict[int, Bound]:
+        """Return the open inequalities between both plans by predicate number, in the order that the table wants."""
+        pattern = self._pattern
+        applied = left.done | part.done | left.keyed | part.keyed
+        own = part.bound & ~pattern.input
+        found: dict[int, Bound] = {}
+        for number, inequality in self._inequalities.items():
+            if applied >> number & 1 or pattern.reads[number] & ~(own | left.bound):
+                continue
+            right = frozenset(name for name in pattern.names[number] if pattern.mask_of((name,)) & own)
+            if (bound := bound_of(inequality, right)) is not None:
+                found[number] = bound
+        bounds = list(found.values())
+        numbers = sorted(found, key=lambda number: not _is_end_of_range(found[number], bounds))
+        return {number: found[number] for number in numbers[:BOUNDS_MAX]}
+
+    def _seek(self, left: State, part: State) -> AccessPath | None:
+        """Return the cheapest lookup by values of ``left`` for the node whose label scan starts ``part``."""
+        first = part.chain()[0].last
+        if first is None or not isinstance(first.step, BindNode) or first.step.path.search is not None:
+            return None
+        paths = self._pattern.paths[first.step.path.variable]
+        usable = [path for path in paths if path.needs and not self._pattern.mask_of(path.needs) & ~left.bound]
+        return min(usable, key=lambda path: path.cost, default=None)
+
+    def _is_indexed(self, predicates: int) -> bool:
+        return any(answers & predicates for answers in self._pattern.path_answers.values())
+
+
+def bound_of(predicate: Expr, right: frozenset[str]) -> Bound | None:
+    """Return an inequality as a bound, if one operand reads only the variables ``right`` and the other only others."""
+    if not isinstance(predicate, Call) or predicate.function not in RANGE_OPERATORS:
+        return None
+    one, other = predicate.arguments
+    for value, operator, limit in ((one, predicate.function, other), (other, MIRRORED[predicate.function], one)):
+        its = free_variables(value)
+        mine = free_variables(limit)
+        if its and mine and its <= right and mine.isdisjoint(right):
+            return range_join.Bound(value, operator, limit)
+    return None
+
+
+def _is_end_of_range(bound: Bound, bounds: list[Bound]) -> bool:
+    """Return whether another bound closes a range with this one. Sorting by either then leaves short runs."""
+    opposite = [other for other in bounds if other.operator[0] != bound.operator[0]]
+    return any(other.value == bound.value or other.limit == bound.limit for other in opposite)
