@@ -127,14 +127,20 @@ def _filtered_join(top: Filter, wanted: _Wanted, catalog: PlanningCatalog) -> Op
     if not isinstance(source, RangeJoin) or source.apart:
         return None
     terms = tuple(dict.fromkeys(term for step in reversed(filters) for term in e.conjuncts(step.predicate)))
-    if not all(cannot_fail(term) or _compares_keys(term, source) for term in terms):
+    if not all(cannot_fail(term) or _is_condition(term, source) for term in terms):
         return None
     join = source if _may_lead(source, wanted) else _swapped(source)
     if join is None or not _may_lead(join, wanted):
         return None
 
     bounds = tuple(sorted(join.bounds, key=lambda bound: not _leads(bound, wanted)))
-    nearest = Nearest(wanted.counts, e.conjunction(terms), wanted.with_ties, _index_order(join, bounds[0], catalog))
+    nearest = Nearest(
+        counts=wanted.counts,
+        test=e.conjunction(terms),
+        tests_more=not all(_is_condition(term, join) for term in terms),
+        with_ties=wanted.with_ties,
+        order=_index_order(join, bounds[0], catalog),
+    )
     shorter: Operator | None = join.with_nearest(bounds, nearest)
     shorter = shorter.with_fields(estimate=_estimate(join, catalog))
     for step in reversed(filters):
@@ -142,11 +148,14 @@ def _filtered_join(top: Filter, wanted: _Wanted, catalog: PlanningCatalog) -> Op
     return shorter
 
 
-def _compares_keys(term: e.Expr, join: RangeJoin) -> bool:
-    """Return whether the join evaluates both operands of a comparison, and so notices if they fail."""
-    keys = {side for sides in join.values for side in sides}
-    keys |= {side for bound in join.bounds for side in (bound.value, bound.limit)}
-    return isinstance(term, e.Call) and term.function in e.MIRRORED and keys.issuperset(term.arguments)
+def _is_condition(term: e.Expr, join: RangeJoin) -> bool:
+    """Return whether the join itself applies a comparison, and so notices if one of its operands fails."""
+    if not isinstance(term, e.Call) or term.function not in e.MIRRORED:
+        return False
+    conditions = {(mine, "=", its) for mine, its in join.values}
+    conditions |= {(bound.value, bound.operator, bound.limit) for bound in join.bounds}
+    one, other = term.arguments
+    return (one, term.function, other) in conditions or (other, e.MIRRORED[term.function], one) in conditions
 
 
 def _leads(bound: Bound, wanted: _Wanted) -> bool:

@@ -63,6 +63,8 @@ class Nearest(Struct, frozen=True):
 
     counts: tuple[Expr, ...]
     test: Expr
+    tests_more: bool
+    """Whether that has conditions besides those of the join."""
     with_ties: bool
     """Whether it also needs all others that have the last value."""
     order: IndexOrder | None = None
@@ -71,8 +73,8 @@ class Nearest(Struct, frozen=True):
 
 class _RangeHalf(Half, kw_only=True):
     ranges: RangeTable
-    may_count: bool
-    """Whether the length of an exact run is its number of matches: no row has a weight, and no hashes collide."""
+    has_pure_groups: bool
+    """Whether it is known that rows with equal hashes have equal keys."""
 
 
 class RangeJoin(ValueJoin):
@@ -146,8 +148,9 @@ class RangeJoin(ValueJoin):
             by_value.setdefault(bound.value, rows.columns[name])
         operators = [bound.operator for bound in self.bounds]
         ranges = RangeTable(operators, [by_value[bound.value] for bound in self.bounds], self._hashes(rows), context)
-        may_count = self.keys_only and rows.weight is None and not self._has_collisions(rows, ranges, context)
-        return _RangeHalf(rows, ranges=ranges, may_count=may_count)
+        may_skip_rows = self.keys_only or self.nearest is not None
+        is_pure = may_skip_rows and not self._has_collisions(rows, ranges, context)
+        return _RangeHalf(rows, ranges=ranges, has_pure_groups=is_pure)
 
     def _hashes(self, batch: Batch) -> IntArray | None:
         """Return one hash of the equality keys of each row, or None if there are no equalities."""
@@ -168,12 +171,13 @@ class RangeJoin(ValueJoin):
             yield from super()._probed(batch, half, demand, context)
             return
         runs = half.ranges.runs([batch.columns[name] for name in self._bound_names], self._hashes(batch), context)
-        if half.may_count and runs.is_exact:
+        are_alike = runs.is_exact and half.has_pure_groups  # if one row of a run matches, all do
+        if are_alike and self.keys_only and half.rows.weight is None:
             yield from self._counted_runs(batch, half, runs)
             return
         owners = batch.rows()
         if self.nearest is not None:
-            candidates = half.ranges.pairs(self._nearest_runs(batch, half, runs, context), True, context)
+            candidates = half.ranges.pairs(self._nearest_runs(batch, half, runs, are_alike, context), True, context)
         elif demand is not None and bool((owners[1:] > owners[:-1]).all()):
             candidates = _on_demand(half.ranges, runs, demand, owners, context)
         else:
@@ -189,11 +193,22 @@ class RangeJoin(ValueJoin):
             weight = multiplied(pairs.weight, (runs.stops - runs.starts).take(positions))
             yield Batch(pairs.columns, pairs.length, pairs.row, weight)
 
-    def _nearest_runs(self, batch: Batch, half: _RangeHalf, runs: Runs, context: Context) -> Runs:
-        """Shorten each run to an end that has enough matches, by testing growing parts from that end."""
+    def _nearest_runs(self, batch: Batch, half: _RangeHalf, runs: Runs, are_alike: bool, context: Context) -> Runs:
+        """Shorten each run to an end that has enough matches."""
         assert self.nearest is not None
-        size = min(_wanted(self.nearest, context), half.ranges.size)
-        missing = np.full(batch.length, size)
+        wanted = min(_wanted(self.nearest, context), half.ranges.size)
+        if are_alike and not self.nearest.tests_more:
+            starts = np.maximum(runs.stops - wanted, runs.starts)
+        else:
+            starts = self._tested_starts(batch, half, runs, wanted, context)
+        if self.nearest.with_ties:
+            starts = np.where(starts < runs.stops, np.maximum(half.ranges.first_of_ties(starts), runs.starts), starts)
+        return replace(runs, starts=starts)
+
+    def _tested_starts(self, batch: Batch, half: _RangeHalf, runs: Runs, wanted: int, context: Context) -> IntArray:
+        """Find a start for each run from which it has ``wanted`` matches, by testing growing parts from its end."""
+        size = wanted
+        missing = np.full(batch.length, wanted)
         starts = runs.stops
         while (is_open := (missing > 0) & (starts > runs.starts)).any():
             earlier = np.where(is_open, np.maximum(starts - size, runs.starts), starts)
@@ -203,9 +218,7 @@ class RangeJoin(ValueJoin):
                 np.subtract.at(missing, positions.take(passed), 1)
             starts = earlier
             size *= DEMAND_GROWTH
-        if self.nearest.with_ties:
-            starts = np.where(starts < runs.stops, np.maximum(half.ranges.first_of_ties(starts), runs.starts), starts)
-        return replace(runs, starts=starts)
+        return starts
 
     def _passed(self, pairs: Batch, context: Context) -> IntArray:
         """Return the positions of the pairs that the filter above will keep; none if it may raise instead."""

@@ -166,9 +166,11 @@ class RangeTable:
         if not len(probes):
             return
         parts = _Parts(probes, runs.starts.take(probes), runs.stops.take(probes))
-        level = 0
-        if runs.limits:
-            level = (int((parts.stops - parts.starts).max()).bit_length() - 1) // BLOCK_BITS
+        longest = int((parts.stops - parts.starts).max())
+        if longest == 1:
+            yield probes, self._order.take(parts.starts)
+            return
+        level = (longest.bit_length() - 1) // BLOCK_BITS if runs.limits else 0
         for leaves in self._descend(parts, runs.limits, level, context):
             starts = run_starts(leaves.probes)
             if may_widen and DENSE_RATIO * int((leaves.stops - leaves.starts).sum()) >= len(starts) * self.size:

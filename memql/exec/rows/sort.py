@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 from msgspec import field
 
-from memoradb.core.arrays import run_starts
+from memoradb.core.arrays import is_ascending, run_starts
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, StringColumn
 from memoradb.core.limits import SORT_RUN_ROWS
@@ -205,6 +205,8 @@ class Top(Operator):
         """Keep the best ``wanted`` rows per argument row, sorted. Ignoring weights can only keep too many."""
         if frame.n == 1:
             return batch.take(least_positions(ordering.columns(batch), wanted))
+        if wanted and is_ascending(batch.rows()):
+            return batch  # each argument row has at most one
         batch = ordering.sorted(batch)
         row = batch.rows()
         starts = run_starts(row)
