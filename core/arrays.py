@@ -16,6 +16,12 @@ COPIED_MAX: Final = 4_096
 PACKED_MIN: Final = 512
 """The length from which integers are sorted together with their indices, instead of by a stable ``argsort``."""
 
+LONG_RUNS_ROWS_MIN: Final = 4_096
+"""The length from which working on runs of equal values, instead of on all values, can repay the search for them."""
+_SAMPLED_PAIRS: Final = 64
+_REPEATED_SHARE_MIN: Final = 0.75
+"""The share of repeats from which runs count as long: they then have four values on average."""
+
 
 def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
     """Return the indices at which ``mask`` is true.
@@ -132,6 +138,15 @@ def run_starts(ordered: NDArray[Any]) -> NDArray[np.int64]:
     array([0, 2, 3])
     """
     return _changes(ordered).nonzero()[0]
+
+
+def long_runs(values: NDArray[Any]) -> NDArray[np.int64] | None:
+    """Return ``run_starts`` of a long array if a sample shows that most values repeat the one before, else None."""
+    if len(values) < LONG_RUNS_ROWS_MIN:
+        return None
+    step = max(1, len(values) // _SAMPLED_PAIRS)
+    repeats = values[:-1:step] == values[1::step]
+    return run_starts(values) if np.count_nonzero(repeats) >= _REPEATED_SHARE_MIN * len(repeats) else None
 
 
 def _changes(ordered: NDArray[Any]) -> NDArray[np.bool_]:

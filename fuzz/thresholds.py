@@ -28,6 +28,7 @@ TINY = {
     "core.array_sets.SEARCHED_MAX": 2,
     "core.array_sets.TABLE_BYTES": 1,
     "core.arrays.COPIED_MAX": 2,
+    "core.arrays.LONG_RUNS_ROWS_MIN": 2,
     "core.arrays.PACKED_MIN": 1,
     "core.builds.DETACHED_ITEMS_MIN": 16,
     "core.columns.REPEATED_ROWS_MIN": 2,

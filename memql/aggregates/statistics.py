@@ -13,7 +13,6 @@ from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import all_true, run_starts, stably_sorted
@@ -69,7 +68,7 @@ class Statistic(Aggregator):
         if len(lists.child) >= KERNEL_VALUES_MIN:
             numbers = lift_column(lists.child)
             if isinstance(numbers, TypedColumn) and numbers.kind in (Kind.INTEGER, Kind.FLOAT):
-                column = self._by_kernel(numbers.data, lists.offsets)
+                column = self._by_kernel(np.ascontiguousarray(numbers.data), lists.offsets)
                 if column is not None:
                     return column
         return lift(list(map(self._finish, checked(lists.values()), self._shares)))
@@ -79,7 +78,7 @@ class Statistic(Aggregator):
         results: NDArray[Any] | None = None
         for size, groups in _groups_by_size(sizes):
             self.check()
-            matrix = sliding_window_view(numbers, size)[offsets.take(groups)]
+            matrix = _windows(numbers, size)[offsets.take(groups)]
             found = self._kernel(matrix, self._shares.take(groups))
             if found is None:
                 return None
@@ -113,6 +112,11 @@ def _groups_by_size(sizes: IntArray) -> Iterator[tuple[int, IntArray]]:
             step = max(1, SORT_RUN_ROWS // size)
             for first in range(start, stop, step):
                 yield size, groups[first : min(first + step, stop)]
+
+
+def _windows(numbers: NDArray[Any], size: int) -> NDArray[Any]:
+    """Return ``sliding_window_view`` of a contiguous array, without its checks, which took a sixth of the time."""
+    return np.ndarray((len(numbers) - size + 1, size), numbers.dtype, numbers, strides=2 * numbers.strides)
 
 
 def _distances(above: NDArray[Any], below: NDArray[Any]) -> NDArray[np.float64]:

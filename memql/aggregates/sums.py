@@ -7,6 +7,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.arithmetic import add, checked
+from memoradb.core.arrays import long_runs
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
@@ -95,6 +96,7 @@ class Sum(Aggregator):
 
     def _add_numbers(self, codes: IntArray | None, column: TypedColumn, weights: IntArray | None, total: int) -> None:
         data, rows = column.data, len(column)
+        groups, counts = (None, total) if codes is None else _rows_of_groups(codes, weights)
         if column.kind == Kind.INTEGER:
             largest = max(abs(int(data.min())), abs(int(data.max())))
             if self._bound + largest * total > INTEGER_MAX:
@@ -116,11 +118,11 @@ class Sum(Aggregator):
                     self._has_float[0] = True
                 else:
                     np.add.at(self._floats, codes, weighed)
-                    self._has_float[codes] = True
-        if codes is None:
+                    self._has_float[groups] = True
+        if groups is None:
             self._counts[0] += total
         else:
-            np.add.at(self._counts, codes, 1 if weights is None else weights)
+            np.add.at(self._counts, groups, counts)
 
     def _add(self, code: int, value: Value, weight: int) -> None:
         kind = type(value)
@@ -199,3 +201,13 @@ class Sum(Aggregator):
             else:
                 out.append(total.divided(rows) if isinstance(total, Duration) else total / rows)
         return lift(out)
+
+
+def _rows_of_groups(codes: IntArray, weights: IntArray | None) -> tuple[IntArray, IntArray | int]:
+    """Return groups, which may repeat, and the number of rows that each entry stands for."""
+    if weights is not None:
+        return codes, weights
+    starts = long_runs(codes)
+    if starts is None:
+        return codes, 1
+    return codes.take(starts), np.diff(starts, append=len(codes))

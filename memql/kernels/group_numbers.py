@@ -15,7 +15,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import all_true, ascending, extremes, true_positions
+from memoradb.core.arrays import all_true, ascending, extremes, long_runs, true_positions
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -214,6 +214,13 @@ class GroupNumbers:
     def assign(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
         """Insert the keys; return each row's group and the ascending positions of the rows that began a group."""
         self._rows_seen += length
+        starts = _key_runs(columns) if row is None else None
+        if starts is None:
+            return self._assign_rows(columns, row, length)
+        numbers, fresh = self._assign_rows([columns[0].take(starts)], None, len(starts))
+        return numbers.repeat(np.diff(starts, append=length)), starts.take(fresh)
+
+    def _assign_rows(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
         packed = self._packed(columns, row, length)
         if packed is not None:
             return self._assign_packed(packed)
@@ -449,6 +456,14 @@ class GroupNumbers:
         per_row = None if self._per_row is None else rows
         self._fill_dict(columns, per_row)
         self._keep(columns, per_row)
+
+
+def _key_runs(columns: Sequence[Column]) -> IntArray | None:
+    """Return the starts of the runs of a single key, if they are long, as for the source of an expansion."""
+    column = columns[0] if len(columns) == 1 else None
+    if not isinstance(column, TypedColumn) or column.mask is not None or column.kind is Kind.FLOAT:
+        return None
+    return long_runs(column.data)
 
 
 def _room(parts: Sequence[_Part]) -> int:
