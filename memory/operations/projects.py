@@ -74,7 +74,7 @@ def rename_project(
     """Rename a project. Assistants that work in its repository go on finding it."""
     old, new = present_name(call, name), present_name(call, to.strip())
     known = [one.name for one in projects.function(call)]
-    if old not in known:
+    if old is None or old not in known:
         hint = did_you_mean(name, known) or "`projects` lists them."
         raise ArgumentError(f"There is no project `{name}`.", hint=hint)
     if not new:
