@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
+from memoradb.core.errors import MemoraDBError, TypeMismatch
 from memoradb.core.semantics import and_, equals, index, or_, property_of, slice_list, truth, type_name
 from memoradb.core.value_type import predicate_for
 from memoradb.core.values import NodeRef, RelationshipRef, Value
@@ -18,6 +18,7 @@ from memoradb.memql.syntax import ast_pattern as p
 
 from .aggregates import aggregate
 from .elements import FUNCTIONS, properties_of
+from .graph import checked_names
 from .run import Row, Run, read
 
 _SUBJECT = " subject"
@@ -35,12 +36,7 @@ def elements_of(value: Value, what: str) -> list[Value]:
 def dynamic_names(label: p.DynamicLabel, run: Run, row: Row) -> list[str]:
     """Return the distinct names that ``$(expression)`` stands for."""
     value = run.expressions.evaluate(label.expression, row)
-    names: list[Value] = value if type(value) is list else [value]
-    if any(type(name) is not str for name in names):
-        raise TypeMismatch("A dynamic label or type is a string or a list of strings.")
-    if "" in names:
-        raise ArgumentError("A dynamic label or type cannot be the empty string.")
-    return list(dict.fromkeys(names))
+    return checked_names(value if type(value) is list else [value])
 
 
 def labels_hold(labels: p.LabelExpression, held: Any, run: Run, row: Row) -> bool:

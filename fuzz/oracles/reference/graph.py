@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from memoradb.core.errors import DeleteConnectedNode, EntityNotFound
+from memoradb.core.errors import ArgumentError, DeleteConnectedNode, EntityNotFound, TypeMismatch
 from memoradb.core.semantics import check_storable
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 
@@ -174,3 +174,12 @@ def _storable(properties: Mapping[str, Value]) -> dict[str, Value]:
     for value in properties.values():
         check_storable(value)
     return {k: v for k, v in properties.items() if v is not None}
+
+
+def checked_names(names: list[Value]) -> list[str]:
+    """Return the distinct labels or types in a list, or raise if an item is none."""
+    if any(type(name) is not str for name in names):
+        raise TypeMismatch("A dynamic label or type is a string or a list of strings.")
+    if "" in names:
+        raise ArgumentError("A dynamic label or type cannot be the empty string.")
+    return list(dict.fromkeys(names))

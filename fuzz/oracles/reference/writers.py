@@ -9,14 +9,17 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError, UnsupportedFeature
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, Value
-from memoradb.memql.functions.labels import label_names
-from memoradb.memql.functions.stored_vectors import SETTERS, stored_vector
+from memoradb.memql.functions.registry import OPERAND_FOR, lookup
 
-from .graph import PlainGraph
+from .graph import PlainGraph, checked_names
+
+_SETTERS: Final = ("setNodeVectorProperty", "setRelationshipVectorProperty", "setVectorProperty")
 
 
 def _set_vector(procedure: str, graph: PlainGraph, element: Any, key: str, vector: Value) -> list[Value]:
-    graph.set_property(element, key, stored_vector(procedure, element, key, vector))
+    rounding = lookup(OPERAND_FOR + procedure)
+    assert rounding is not None
+    graph.set_property(element, key, rounding.evaluate(element, key, vector))
     return [element]
 
 
@@ -27,7 +30,7 @@ def _nodes(given: Value) -> list[NodeRef]:
 
 
 def _without_nulls(labels: list[Value] | None) -> list[str]:
-    return label_names([label for label in labels or () if label is not None])
+    return checked_names([label for label in labels or () if label is not None])
 
 
 def _add_labels(graph: PlainGraph, given: Value, labels: list[Value] | None) -> list[NodeRef]:
@@ -56,7 +59,7 @@ def _merge_node(
 ) -> list[NodeRef]:
     if not identity:
         raise ArgumentError("A merge needs a key.")
-    names = label_names(labels or [])
+    names = checked_names(labels or [])
     if any(value is None for value in identity.values()):
         raise ArgumentError("The key of a merge is null.")
     found: list[NodeRef] = []
@@ -73,7 +76,7 @@ def _merge_node(
 
 
 WRITERS: Final[dict[str, Callable[..., list[Any]]]] = {
-    **{procedure.lower(): partial(_set_vector, procedure) for procedure in SETTERS},
+    **{f"db.create.{name.lower()}": partial(_set_vector, f"db.create.{name}") for name in _SETTERS},
     "apoc.create.addlabels": _add_labels,
     "apoc.create.setproperty": _set_property,
     "apoc.create.node": _create_node,
