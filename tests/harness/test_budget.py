@@ -33,6 +33,7 @@ GATE_FILES = {
     "reads of the memory that grow with the store": "tests/memory/test_growth.py",
     "errors from values outside a statement's matches": "tests/fuzz/oracles/test_poison.py",
     "every background job": "tests/storage/background/test_every_job.py",
+    "finalizers, signals and forks anywhere": "tests/reentry/test_sweep.py",
     "threads and handles": "tests/test_threads_and_handles.py",
     "values shared with the caller": "tests/test_ownership.py",
     "a memory's whole life": "tests/memory/life/test_life.py",

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from memoradb.core import sections
 from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch, WriteConflict
@@ -151,7 +152,7 @@ def test_a_deferred_index_build_outlasts_a_time_limit_and_blocks_no_writer(db: D
     db.execute(INCREMENT)  # publishes the replaced index
 
     def fill() -> Any:
-        db.execute(INCREMENT)
+        sections.outside(db.execute, INCREMENT)  # stands for another thread
         db.query_engine.clock.sleep(10**9)
         fills.append(ended.wait(10))
         return store.indexed_values(definition)

@@ -4,6 +4,7 @@ import pytest
 
 import memoradb
 from memoradb import Origin
+from memoradb.core import sections
 from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ConstraintError, LimitError, MemoraDBError, TypeMismatch
@@ -75,7 +76,7 @@ def test_a_procedure_says_what_the_transaction_is_for_and_one_that_fails_has_not
 def test_the_first_write_of_an_undeclared_procedure_has_the_origin_of_its_caller(db):
     def late(context):
         context.origin(reason="late")
-        db.execute("CREATE (:A)")
+        sections.outside(db.execute, "CREATE (:A)")  # as a registered function is called
         yield {}
 
     add_with_context(db, "x.late", late, "DEFAULT")
