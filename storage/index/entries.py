@@ -11,11 +11,12 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn, TypedColumn, packed_values
+from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, StringColumn, TypedColumn, packed_values
 from memoradb.core.packed_vectors import Packed
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn
 
 _PLAIN: Final = frozenset((int, str, NoneType, Packed))
 """Types whose values have the same index key if Python finds them equal."""
@@ -84,6 +85,26 @@ def differing(old: Column, new: Column) -> BoolArray:
     if isinstance(old, TemporalColumn) and isinstance(new, TemporalColumn):
         if old.kind == new.kind and old.zones is new.zones:
             return _with_nulls(np.logical_or.reduce(list(map(operator.ne, old.arrays, new.arrays))), old.mask, new.mask)
+    if isinstance(old, VectorColumn) and isinstance(new, VectorColumn):
+        # New embeddings nearly always differ in their first number, which spares packing each of them.
+        was = _first_numbers(old)
+        now = _first_numbers(new)
+        differs = (was < now) | (was > now)
+        alike = np.flatnonzero(~differs)
+        differs[alike] = _differing_values(old.take(alike), new.take(alike))
+        return differs
+    return _differing_values(old, new)
+
+
+def _first_numbers(column: VectorColumn) -> FloatArray:
+    """Return the first number of each vector, and NaN for other values."""
+    numbers = np.full(len(column), np.nan)
+    for block, positions, rows in column.by_block():
+        numbers[positions] = block.matrix[rows, 0]
+    return numbers
+
+
+def _differing_values(old: Column, new: Column) -> BoolArray:
     before = packed_values(old)
     after = packed_values(new)
     differs = np.fromiter(map(operator.ne, before, after), np.bool_, len(before))
