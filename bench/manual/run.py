@@ -23,6 +23,7 @@ from typing import Any, Final
 
 from bench.assistants.embed import VECTORS
 from bench.datasets import clone
+from bench.ingestion import run as ingestion
 from bench.ldbc import run as ldbc
 from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
@@ -275,6 +276,7 @@ def main() -> None:
         "fusion": fusion.table,
         "ranking": ranking.table,
         "tabular": tabular.table,
+        "ingestion": lambda: ingestion.table(options.servers),
         "updates": lambda: updates.table(options.servers),
         "small": small,
         "sizes": sizes,
@@ -302,7 +304,7 @@ def main() -> None:
         versions = {package: version(package) for package in PEERS.get(name, ())}
         if name in mixed.Benchmark.PARTS and name != "chatbot":
             versions |= server_versions(options.servers)
-        elif name == "updates":
+        elif name in ("ingestion", "updates"):
             versions |= {key: found for key, found in server_versions(options.servers).items() if "falkor" in key}
         save(pages.SAVED, [{"name": name, "table": table, "versions": versions}], partial=True)
         pages.main()
