@@ -5,7 +5,10 @@ It verifies:
 - the superblocks, and every log record with its payload digest and the audit chain;
 - every checkpoint file against its hash, and each checkpoint's graph against a replay of the log;
 - the internal consistency of the latest graph (see ``integrity``);
-- that normal recovery, which starts at the newest checkpoint, produces the same graph.
+- that normal recovery, which starts at the newest checkpoint, produces the same graph, with correct indexes.
+
+The replay does not build the indexes that the log creates: the log holds only their definitions. Their stored forms
+are verified in the recovered graph, after the replayed one has been freed.
 
 A check of the latest state reads only the newest intact checkpoint and the log after it.
 
@@ -14,6 +17,7 @@ Damage is reported, never repaired. Segments after a damaged one are scanned for
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final, TypeAlias
@@ -23,7 +27,7 @@ from msgspec import Struct, field
 from memoradb.core.errors import CorruptionError, MemoraDBError
 from memoradb.core.mappings import unmap_unused
 
-from ..changeset import decode
+from ..changeset import Changeset, decode
 from ..checkpoint.beginning import PAST
 from ..checkpoint.manifest import (
     Manifest,
@@ -36,6 +40,7 @@ from ..checkpoint.manifest import (
 from ..checkpoint.opener import open_store
 from ..disk.derived import is_derived
 from ..disk.vfs import RealVfs, Vfs
+from ..index.declared import Postponed
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
@@ -43,8 +48,9 @@ from ..log.segment import decode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblock, read_superblocks
 from ..store.apply import apply
 from ..store.graph_store import GraphStore
+from ..view import IndexKind
 from .directory import UNLOCKED, find_cipher, read_directory
-from .integrity import inconsistencies
+from .integrity import Rebuilt, inconsistencies
 from .recovery import recover
 
 CheckProgress: TypeAlias = Callable[[str, float], None]
@@ -55,6 +61,8 @@ _CHECKPOINTS, _LOG, _GRAPH, _OPENING = range(4)
 
 _REPORTED_RECORDS: Final = 1_000
 """Log records between two reports of progress."""
+_REPORTED_BYTES: Final = 1 << 20
+"""Size from which a log record gets its own report of progress."""
 
 
 class Problem(Struct, frozen=True):
@@ -179,6 +187,7 @@ class Check:
         self._latest = latest
         self._progress = progress
         self._cipher = find_cipher(vfs, path)
+        self._rebuilt: Rebuilt = {}
 
     def run(self) -> Report:
         """Verify the files, without locking or changing them."""
@@ -193,7 +202,9 @@ class Check:
             whole = self._replay(store, place, superblock, {manifest.position: manifest for manifest in manifests})
             self._describe(store)
             if whole and not self._latest:
-                self._check_opening(store)
+                del store
+                gc.collect()  # a store and its snapshots refer to each other
+                self._check_opening()
         if not self._latest:
             self._check_past(f"{self._path}/{PAST}")
         return report
@@ -298,14 +309,15 @@ class Check:
         try:
             # The reader verifies every record but yields only the entries that were not truncated.
             for record in reader.records():
-                if report.records % _REPORTED_RECORDS == 0:
-                    share = report.records / max(expected, report.records + _REPORTED_RECORDS)
+                if report.records % _REPORTED_RECORDS == 0 or record.size >= _REPORTED_BYTES:
+                    share = report.records / max(expected, report.records + 1)
                     self._advance(_LOG, f"log record {record.index:,}", share)
                 report.records += 1
                 report.transactions = record.transaction
                 # A member's checkpoint may lie after the place where reading starts.
                 if record.kind is RecordKind.CHANGESET and record.index > store.position:
-                    apply(store, decode(record.payload), record.index)
+                    changeset = decode(record.payload)
+                    apply(store, changeset, record.index, _placeholders(changeset))
                     store.publish(record.index)
                 manifest, is_last_read = manifests.get(record.index), reader.group().index == record.index
                 if manifest and record.index >= store.position and (is_last_read or manifest.members):
@@ -350,18 +362,26 @@ class Check:
         report.relationships = store.statistics.relationships()
         report.indexes = len(store.indexes)
         report.state_hash = store.state_hash().hex()
-        for sentence in inconsistencies(store, partial(self._advance, _GRAPH)):
+        for sentence in inconsistencies(store, partial(self._advance, _GRAPH), self._rebuilt):
             report.problems.append(Problem(self._path, 0, sentence))
 
-    def _check_opening(self, store: GraphStore) -> None:
+    def _check_opening(self) -> None:
         """Check that normal recovery from the newest checkpoint produces the same graph as full replay."""
         try:
+            self._advance(_OPENING, "recovery", 0.0)
             opened, _, checkpoint = recover(self._vfs, self._path, self._uuid)
-            if opened.state_hash() != store.state_hash():
+            if opened.state_hash().hex() != self._report.state_hash:
+                self._rebuilt.clear()
                 message = f"Opening, by the checkpoint at position {checkpoint}, comes to another graph than the log."
                 self._report.problems.append(Problem(f"{self._path}/metadata", 0, message))
-            for sentence in inconsistencies(opened, partial(self._advance, _OPENING)):
+            for sentence in inconsistencies(opened, partial(self._advance, _OPENING), self._rebuilt):
                 message = f"As opened, by the checkpoint at position {checkpoint}: {sentence}"
                 self._report.problems.append(Problem(f"{self._path}/metadata", 0, message))
         except MemoraDBError as error:
             self._report.add(error)
+
+
+def _placeholders(changeset: Changeset) -> dict[str, Postponed]:
+    """Return a placeholder for each new index. Constraints without an index are still verified against the data."""
+    unindexed = IndexKind.EXISTENCE, IndexKind.TYPE
+    return {new.name: Postponed(new) for new in changeset.create_indexes if new.kind not in unindexed}

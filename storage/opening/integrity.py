@@ -7,13 +7,16 @@ are protected by checksums, so a mismatch indicates a bug or faulty memory.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from itertools import chain, pairwise, starmap
 from operator import lt
+from typing import TypeAlias
 
 import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.codec import digest
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.pieces import ITEMS, slices
 from memoradb.core.semantics import is_equal_to_itself
@@ -21,27 +24,43 @@ from memoradb.core.semantics import is_equal_to_itself
 from ..disk.derived import verified
 from ..graph.bitmaps import bitmap_of, mask_of
 from ..index.composite_index import CompositeIndex, Key, key_of
+from ..index.declared import Postponed
 from ..index.index import Index
+from ..index.point_index import PointIndex
 from ..index.postings import LISTED_MAX
 from ..index.range_index import RangeIndex
-from ..store.graph_store import GraphStore
+from ..index.rebuilt import differences
+from ..index.text_index import TextIndex
+from ..store.graph_store import GraphStore, Rows
 from ..text.fulltext import FulltextIndex
 from ..view import Element
+from .text_digests import TextDigests, text_digests
+
+Rebuilt: TypeAlias = dict[tuple[str, bool, bytes], TextDigests]
+"""The digests of rebuilt full-text indexes, by name, ``is_outdated`` and a hash of the covered slots."""
 
 
-def inconsistencies(store: GraphStore, progress: Callable[[str, float], None] = lambda *_: None) -> Iterator[str]:
+def inconsistencies(
+    store: GraphStore, progress: Callable[[str, float], None] = lambda *_: None, rebuilt: Rebuilt | None = None
+) -> Iterator[str]:
     """Yield a message for each inconsistency. The store must not change during the check.
 
-    ``progress`` receives the name of each step, and the fraction of the steps before it.
+    ``progress`` receives the name of each step, and the fraction of the work that is done. Checks of stores with the
+    same state hash may share ``rebuilt``.
     """
     progress("graph", 0.0)
     yield from _elements(store)
     yield from _counts(store)
     yield from _adjacency(store)
     yield from _string_orders(store)
-    for done, (name, index) in enumerate(store.indexes.items(), 1):
-        progress(f"index {name}", done / (1 + len(store.indexes)))
-        for fault in _index(store, index):
+    indexes = [index for index in store.indexes.values() if not isinstance(index, Postponed)]
+
+    def advance(number: int, name: str, share: float) -> None:
+        progress(f"index {name}", (number + share) / (1 + len(indexes)))
+
+    for number, index in enumerate(indexes, 1):
+        name = index.definition.name
+        for fault in _index(store, index, partial(advance, number, name), {} if rebuilt is None else rebuilt):
             yield f"Index `{name}` {fault}."
 
 
@@ -136,53 +155,87 @@ def _string_orders(store: GraphStore) -> Iterator[str]:
                 yield f"The stored order of the strings of `{key}` is wrong."
 
 
-def _index(store: GraphStore, index: Index) -> Iterator[str]:
-    """Compare an index with a new one built from the columns."""
+def _index(store: GraphStore, index: Index, progress: Callable[[float], None], rebuilt: Rebuilt) -> Iterator[str]:
+    """Compare an index with its columns."""
+    progress(0.0)
     index.settle()
-    slots, values = store.indexed_values(index.definition)
-    fresh = index.emptied() if isinstance(index, FulltextIndex) else store.make_index(index.definition)
-    if len(slots):
-        fresh.add(slots, values, store.position)
-    sizes = _size(index), _size(fresh)
-    if sizes[0] != sizes[1]:
-        yield f"holds {sizes[0]} elements, and its columns {sizes[1]}"
-    if isinstance(index, (RangeIndex, CompositeIndex)):
-        yield from _sought(index, slots, values, store.position)
-    elif isinstance(index, FulltextIndex):
-        index.complete_written_words(store)
-        held, expected = index.contents(), fresh.contents()
-        if held != expected:
-            wrong = next(slot for slot in sorted({*held, *expected}) if held.get(slot) != expected.get(slot))
-            yield f"does not hold the words of the node with id {_id(store, wrong)}"
-        elif not index.is_consistent():
-            yield "has postings that differ from its words"
+    if isinstance(index, FulltextIndex):
+        yield from _fulltext(store, index, progress, rebuilt)
+    elif isinstance(index, (RangeIndex, CompositeIndex)):
+        slots, values = store.indexed_values(index.definition)
+        if (expected := _expected_size(index, slots, values, store.position)) != index.size[0]:
+            yield f"holds {index.size[0]} elements, and its columns {expected}"
+        yield from _sought(index, _steps(slots, values, progress), store.position)
+    elif isinstance(index, (TextIndex, PointIndex)):
+        fresh = type(index)(index.definition)
+        store.fill_index(fresh, store.position)
+        if len(index) != len(fresh):
+            yield f"holds {len(index)} elements, and its columns {len(fresh)}"
+        yield from differences(index.contents(), fresh.contents(), index.definition.name)
     else:
         yield from index.verify(store)
+
+
+def _steps(slots: IntArray, values: list[Column], progress: Callable[[float], None]) -> Iterator[Rows]:
+    """Yield the rows in slices, so that only one slice's values are decoded at a time."""
+    for start in range(0, len(slots), ITEMS):
+        progress(start / len(slots))
+        stop = min(start + ITEMS, len(slots))
+        yield slots[start:stop], [column.slice(start, stop) for column in values]
+
+
+def _fulltext(
+    store: GraphStore, index: FulltextIndex, progress: Callable[[float], None], rebuilt: Rebuilt
+) -> Iterator[str]:
+    """Compare a full-text index with a new one built from the columns."""
+    slots, values = store.indexed_values(index.definition)
+    key = index.definition.name, index.is_outdated, digest(slots.tobytes())
+    if key not in rebuilt:
+        fresh = index.emptied()
+        for rows in _steps(slots, values, progress):
+            store.fill_index(fresh, store.position, rows)
+        rebuilt[key] = text_digests(fresh)
+    index.complete_written_words(store)
+    wrong = text_digests(index).first_difference(rebuilt[key])
+    if wrong is not None:
+        yield f"does not hold the words of the node with id {_id(store, wrong)}"
+    elif not index.is_consistent():
+        yield "has postings that differ from its words"
 
 
 def _id(store: GraphStore, slot: int) -> int:
     return int(store.nodes.ids_of(np.array([slot], np.int64))[0])
 
 
-def _size(index: Index) -> int:
-    """Return the number of elements in an index, or 0 if it does not report a size."""
-    size = getattr(index, "size", None)
-    if isinstance(size, tuple):
-        return int(size[0])
-    return len(index) if hasattr(index, "__len__") else 0  # pyright: ignore[reportArgumentType]
+def _expected_size(index: RangeIndex | CompositeIndex, slots: IntArray, values: list[Column], position: int) -> int:
+    """Return the number of elements that an index should hold."""
+    if isinstance(index, RangeIndex):
+        nulls = values[0].nulls()
+        return len(slots) - (0 if nulls is None else int(np.count_nonzero(nulls)))
+    fresh = CompositeIndex(index.definition)
+    if len(slots):
+        fresh.add(slots, values, position)
+    return fresh.size[0]
 
 
-def _sought(index: RangeIndex | CompositeIndex, slots: IntArray, values: list[Column], position: int) -> Iterator[str]:
+def _sought(index: RangeIndex | CompositeIndex, steps: Iterator[Rows], position: int) -> Iterator[str]:
     """Check that seeking each element's values finds that element. A common value is sought only once."""
     common: dict[Key, BitMap] = {}
-    for slot, *row in zip(slots.tolist(), *(column.values() for column in values), strict=True):
-        if not all(map(is_equal_to_itself, row)):
-            continue
-        found = common.get(key_of(row)) if common else None
-        if found is None:
-            found = index.seek(row[0], position) if isinstance(index, RangeIndex) else index.seek(row, position)
-            if len(found) > LISTED_MAX:
-                common[key_of(row)] = BitMap(found)
-        if slot not in found:
-            yield f"does not find the element in place {slot} by its value {row[0] if len(row) == 1 else row!r}"
-            return
+    for slots, values in steps:
+        # Without uniqueness, a batch would return all holders of a common value for each of its rows.
+        if isinstance(index, RangeIndex) and index.definition.kind.is_unique:
+            places, holders = index.seek_all(values[0].values(), position)
+            missed = np.delete(np.arange(len(slots)), places.compress(slots.take(places) == holders))
+            slots = slots.take(missed)
+            values = [values[0].take(missed)]
+        for slot, *row in zip(slots.tolist(), *(column.values() for column in values), strict=True):
+            if not all(map(is_equal_to_itself, row)):
+                continue
+            found = common.get(key_of(row)) if common else None
+            if found is None:
+                found = index.seek(row[0], position) if isinstance(index, RangeIndex) else index.seek(row, position)
+                if len(found) > LISTED_MAX:
+                    common[key_of(row)] = BitMap(found)
+            if slot not in found:
+                yield f"does not find the element in place {slot} by its value {row[0] if len(row) == 1 else row!r}"
+                return
