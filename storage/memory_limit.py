@@ -111,7 +111,7 @@ class MemoryPool:
 
     def __init__(self, limit: int | None, measure_now: Callable[[], None], reclaim_now: Callable[[], None]) -> None:
         """Create a pool. ``measure_now`` triggers ``measure`` and must be callable from any thread."""
-        self._measure_now = measure_now
+        self.measure_now = measure_now
         self.limit = limit
         """Maximum bytes for the graph plus transactions; None is unlimited."""
         self.transaction_bytes = 0
@@ -196,7 +196,7 @@ class MemoryPool:
             self._count_decrypted()
         if limit is not None and self._total.bytes + size > limit:
             # The estimate ignores memory that deletes and checkpoints have freed, so measuring often suffices.
-            for relieve in (self._measure_now, self._total.drop_caches, self.reclaim_now):
+            for relieve in (self.measure_now, self._total.drop_caches, self.reclaim_now):
                 if self._total.bytes + size > limit:
                     relieve()
         with self._lock:

@@ -4,14 +4,17 @@ Progress is stored in a graph *note* (``GraphStore.notes``) by the same transact
 any crash. The note is named by a hash of the files and options, and records the node ids assigned to each part. A
 resumed import re-reads the node files to rebuild its id mapping without creating the nodes again. A finished import
 leaves a small note, so resuming it does nothing.
+
+Under a memory limit, a part may take several transactions (see ``fitting``). The note then says how many of its rows
+are loaded, so another limit can continue from there.
 """
 
 from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import chain
 from typing import Any, Final, NamedTuple
@@ -25,9 +28,12 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound
 from memoradb.core.serde import encode
 from memoradb.storage.engine import Engine
-from memoradb.storage.view import Element, GraphWriter
+from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES
+from memoradb.storage.transactions.transaction import Transaction
+from memoradb.storage.view import Element
 
 from .bad_rows import BadRow, BadRows
+from .fitting import Fitting
 from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys, zeros_differ
 from .rows import Choice, NodeRows, RelationshipRows, Source, without
@@ -44,9 +50,12 @@ UNFINISHED_NOTE: Final = "importing:"
 """Prefix of the notes that list the hashed paths of an unfinished import's files."""
 _SEVERAL: Final = -2
 """Stands in place of a node id for a value that several nodes have."""
+_OTHER_FILES: Final = "The files are not those that the interrupted import read."
 
 Report = Callable[[str, float], None] | None
 """A progress callback that takes the current phase and the fraction complete."""
+Groups = list[tuple[tuple[str, ...], IntArray | None]]
+"""The rows of a part by their labels or type, as ``Choice.groups`` yields them. They are created in this order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,10 +94,15 @@ class _Done:
     bad: int = 0
     bad_size: int = 0
     finished: bool = False
+    loaded_rows: int = 0
+    pending_rows: int = 0
+    """If the last part that is counted above is incomplete, its rows that are loaded and those that are not."""
 
     def note(self) -> list[Any]:
         """Encode the progress as the value of a graph note."""
         parts = [] if self.finished else [list(part) for part in self.parts]
+        # Between parts, the note keeps the form of 0.8.0. Within one, that release cannot decode it, nor skip rows.
+        boundary = [self.loaded_rows, self.pending_rows] if self.pending_rows else []
         return [
             parts,
             self.relationship_parts,
@@ -97,7 +111,12 @@ class _Done:
             self.bad,
             self.bad_size,
             self.finished,
+            *boundary,
         ]
+
+    def at(self, row: int, count: int) -> _Done:
+        """Return the progress with its boundary before one of the ``count`` rows of the last part, or after all."""
+        return replace(self, loaded_rows=row, pending_rows=count - row)
 
     @staticmethod
     def of(note: Any) -> _Done:
@@ -145,6 +164,7 @@ class GraphImport:
             is_dry_run: whether to read and count all rows without storing any.
         """
         self._engine = engine
+        self._fitting = Fitting(engine, self._all_key_bytes)
         self._source = source
         self._bad = bad_rows
         self._report = report
@@ -153,6 +173,9 @@ class GraphImport:
         self._other_keys: dict[str, IdMap] = {}
         self._repeated: dict[str, IdMap] = {}
         """Those of the ``_other_keys`` that several nodes have."""
+        self._unread_nodes: Iterator[NodeRows] = iter(())
+        self._unmapped_keys = 0
+        """The keys of the current node part, until they are in the id maps."""
         self._is_dry_run = is_dry_run
         self.counts = Counter[Counted]()
         """The elements that this attempt has loaded."""
@@ -190,10 +213,22 @@ class GraphImport:
         notes: Mapping[str, Any] = self._engine.snapshot().notes
         return [name for name in notes if name.startswith(UNFINISHED_NOTE) and not self._paths.isdisjoint(notes[name])]
 
-    def _save_progress(self, view: GraphWriter) -> None:
-        view.put_note(self._name, self._done.note())
-        if self._paths and len(self._done.parts) + self._done.relationship_parts == 1:
-            view.put_note(UNFINISHED_NOTE + self._name.removeprefix(NOTE), sorted(self._paths))
+    def _commit(self, transaction: Transaction, done: _Done) -> None:
+        """Commit some rows together with the progress that they make."""
+        transaction.view.put_note(self._name, done.note())
+        if self._paths and not (self._done.parts or self._done.relationship_parts):
+            transaction.view.put_note(UNFINISHED_NOTE + self._name.removeprefix(NOTE), sorted(self._paths))
+        transaction.commit()
+        self._done = done
+
+    def _remaining(self, count: int) -> range:
+        """Return the rows of the current part that are not loaded yet."""
+        done = self._done
+        if not done.pending_rows:
+            return range(count)
+        if done.loaded_rows + done.pending_rows != count:
+            raise ArgumentError(_OTHER_FILES)
+        return range(done.loaded_rows, count)
 
     def run(self) -> Imported:
         """Load all nodes, then all relationships.
@@ -202,6 +237,7 @@ class GraphImport:
             TooManyBadRows: the tolerance is exceeded. Earlier parts stay loaded.
             ConstraintError: a row violates a constraint.
             ArgumentError, LimitError: a file is damaged or malformed.
+            MemoryLimitExceeded: the keys, or what the graph cannot move to files, leave no room for more rows.
         """
         done = self._done
         resumed = len(done.parts) + done.relationship_parts
@@ -217,10 +253,14 @@ class GraphImport:
         ]
         self._bad.begin(done.bad, done.bad_size)
         try:
-            for number, rows in enumerate(self._source.nodes()):
-                self._nodes(rows, done.parts[number] if number < len(done.parts) else None)
+            self._unread_nodes = self._source.nodes()
+            for number, rows in enumerate(self._unread_nodes):
+                self._unmapped_keys = _key_count(rows)
+                self._nodes(rows, number)
+                self._unmapped_keys = 0
+                self._hold_keys()
                 self._tell("nodes", rows.bytes)
-            skipped = done.relationship_parts
+            skipped = done.relationship_parts - (1 if self._done.pending_rows else 0)
             for number, part in enumerate(self._source.relationships()):
                 if number >= skipped:
                     self._relationships(part)
@@ -228,7 +268,9 @@ class GraphImport:
             if not self._is_dry_run:
                 self._finish(marks)
         finally:
+            self._fitting.hold_keys(0)
             self._bad.close()
+        done = self._done
         self._engine.settle()
         if not resumed:  # the parts that an earlier attempt loaded may have used them
             for space in sorted(self._match.keys() - self._spaces.keys()):
@@ -259,8 +301,24 @@ class GraphImport:
 
     # --- nodes
 
-    def _nodes(self, rows: NodeRows, runs: list[list[int]] | None) -> None:
-        """Load a node part. If an earlier attempt loaded it, only map its external ids to the node ids in ``runs``."""
+    def _id_maps(self) -> list[IdMap]:
+        return [*self._spaces.values(), *self._other_keys.values(), *self._repeated.values()]
+
+    def _hold_keys(self) -> None:
+        """Count the id maps towards the memory limit."""
+        if not self._is_dry_run:
+            self._fitting.hold_keys(sum(ids.memory_bytes for ids in self._id_maps()))
+
+    def _all_key_bytes(self) -> int:
+        """Estimate the final size of the id maps. This consumes the remaining node parts, so the import must end."""
+        size = sum(ids.memory_bytes for ids in self._id_maps())
+        if not (mapped := sum(map(len, self._id_maps()))):
+            return size
+        unmapped = self._unmapped_keys + sum(map(_key_count, self._unread_nodes))
+        return size + size * unmapped // mapped
+
+    def _nodes(self, rows: NodeRows, number: int) -> None:
+        """Load what earlier attempts have left of a node part, and map all its external ids to node ids."""
         rows = storable(rows)
         space = self._space(rows.space) if rows.keys is not None else None
         if space is not None and rows.keys is not None:
@@ -268,15 +326,22 @@ class GraphImport:
             again = space.repeated(keys).tolist()
             rows = without(rows, {i: f"the id {_shown(keys, i)} is there already{named}" for i in again})
         groups = list(rows.labels.groups(rows.count))
-        if runs is not None:
-            ids = np.concatenate([np.arange(first, first + count) for first, count in runs] or [np.zeros(0, np.int64)])
-            if len(ids) != rows.count:
-                raise ArgumentError("The files are not those that the interrupted import read.")
-        else:
+        done = self._done
+        is_new = number >= len(done.parts)
+        is_incomplete = number == len(done.parts) - 1 and done.pending_rows > 0 and not done.relationship_parts
+        if is_new:
             self._take_bad(rows.bad)
-            ids = self._create_nodes(rows, groups)
+        if is_new or is_incomplete:
+            self._create_nodes(rows, groups)
             self._unindexed.see(rows)
             self._count(rows, rows.labels)
+        if self._is_dry_run:
+            ids = np.zeros(rows.count, np.int64)
+        else:
+            runs = [np.arange(first, first + count) for first, count in self._done.parts[number]]
+            ids = np.concatenate(runs or [np.zeros(0, np.int64)])
+        if len(ids) != rows.count:
+            raise ArgumentError(_OTHER_FILES)
 
         def in_order_of_ids(keys: Keys) -> Keys:
             order = [np.arange(rows.count) if at is None else at for _, at in groups]
@@ -296,35 +361,35 @@ class GraphImport:
             present = np.delete(present, repeated)
         known.add(keys.take(present), ids.take(present))
 
-    def _create_nodes(self, rows: NodeRows, groups: list[tuple[tuple[str, ...], IntArray | None]]) -> IntArray:
-        done = self._done
+    def _create_nodes(self, rows: NodeRows, groups: Groups) -> None:
         if self._is_dry_run:
-            done.nodes += rows.count
-            return np.zeros(rows.count, np.int64)
-        found: list[IntArray] = [np.zeros(0, np.int64)]
-        runs: list[list[int]] = []
-        with _Located(rows), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-            view = transaction.view
-            for labels, at in groups:
-                columns = _of_rows(rows.columns, at)
-                slots = view.create_nodes(rows.count if at is None else len(at), labels, columns)
-                ids = view.ids(Element.NODE, slots)
-                found.append(ids)
-                if runs and sum(runs[-1]) == int(ids[0]):
-                    runs[-1][1] += len(ids)  # the ids are contiguous, so most parts have a single run
-                else:
-                    runs.append([int(ids[0]), len(ids)])
-            done.parts.append(runs)
-            done.nodes += rows.count
-            self._save_progress(view)
-            transaction.commit()
-        return np.concatenate(found)
+            self._done.nodes += rows.count
+            return
+
+        def commit(piece: range) -> None:
+            done = self._done
+            earlier = done.parts[:-1] if piece.start else done.parts
+            runs = [list(run) for run in done.parts[-1]] if piece.start else []
+            with _Located(rows, piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
+                view = transaction.view
+                for labels, at in _within(groups, piece, rows.count):
+                    slots = view.create_nodes(rows.count if at is None else len(at), labels, _of_rows(rows.columns, at))
+                    first = int(view.ids(Element.NODE, slots[:1])[0])
+                    if runs and sum(runs[-1]) == first:
+                        runs[-1][1] += len(slots)  # the ids are contiguous, so most parts have a single run
+                    else:
+                        runs.append([first, len(slots)])
+                done = replace(done, parts=[*earlier, runs], nodes=done.nodes + len(piece))
+                self._commit(transaction, done.at(piece.stop, rows.count))
+
+        self._fitting.write(self._remaining(rows.count), NODE_BYTES, rows.columns, commit)
 
     # --- relationships
 
     def _relationships(self, rows: RelationshipRows) -> None:
         rows = storable(rows)
         sources, targets = (self._ends(space, keys) for space, keys in (rows.starts, rows.ends))
+        self._hold_keys()  # ``match`` may have added some
         wrong = (sources < 0) | (targets < 0)
         untyped = [code for code, option in enumerate(rows.types.options) if not option or not option[0]]
         typeless = np.zeros(rows.count, np.bool_)
@@ -336,25 +401,33 @@ class GraphImport:
             good = np.flatnonzero(~(wrong | typeless))
             rows = without(rows, {row: self._why(rows, row, sources, targets) for row in left_out})
             sources, targets = sources.take(good), targets.take(good)
-        self._take_bad(rows.bad)
+        if not self._done.pending_rows:  # otherwise an earlier attempt has reported them
+            self._take_bad(rows.bad)
         self._count(rows, rows.types)
-        done = self._done
         if self._is_dry_run:
-            done.relationships += rows.count
+            self._done.relationships += rows.count
             return
-        with _Located(rows), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-            view = transaction.view
-            ends = view.slots_of_ids(Element.NODE, sources), view.slots_of_ids(Element.NODE, targets)
-            if rows.count and min(int(ends[0].min()), int(ends[1].min())) < 0:
-                raise EntityNotFound("A node of this import was deleted meanwhile.", detail="NodeNotFound")
-            for names, at in rows.types.groups(rows.count):
-                starts, stops = ends if at is None else (ends[0].take(at), ends[1].take(at))
-                view.create_relationships(names[0], starts, stops, _of_rows(rows.columns, at))
-            done.relationship_parts += 1
-            done.relationships += rows.count
-            self._save_progress(view)
-            transaction.commit()
+        self._create_relationships(rows, sources, targets)
         self._unindexed.see(rows)
+
+    def _create_relationships(self, rows: RelationshipRows, sources: IntArray, targets: IntArray) -> None:
+        groups = list(rows.types.groups(rows.count))
+
+        def commit(piece: range) -> None:
+            with _Located(rows, piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
+                view = transaction.view
+                for names, at in _within(groups, piece, rows.count):
+                    starts = view.slots_of_ids(Element.NODE, sources if at is None else sources.take(at))
+                    stops = view.slots_of_ids(Element.NODE, targets if at is None else targets.take(at))
+                    if min(int(starts.min()), int(stops.min())) < 0:
+                        raise EntityNotFound("A node of this import was deleted meanwhile.", detail="NodeNotFound")
+                    view.create_relationships(names[0], starts, stops, _of_rows(rows.columns, at))
+                done = replace(self._done, relationships=self._done.relationships + len(piece))
+                if not piece.start:
+                    done.relationship_parts += 1
+                self._commit(transaction, done.at(piece.stop, rows.count))
+
+        self._fitting.write(self._remaining(rows.count), RELATIONSHIP_BYTES, rows.columns, commit)
 
     def _ends(self, space: str, keys: Keys) -> IntArray:
         """Return the node id for each key, or else -1 or ``_SEVERAL``."""
@@ -436,6 +509,25 @@ def _label_and_key(place: tuple[str, str] | str) -> tuple[str, str]:
             raise ConfigurationError(f'A match is "LABEL.PROPERTY" or (label, property), not {place!r}.')
 
 
+def _key_count(rows: NodeRows) -> int:
+    spaces = len(rows.other_keys) + (0 if rows.keys is None else 1)
+    return rows.count * spaces
+
+
+def _within(groups: Groups, piece: range, count: int) -> Iterator[tuple[tuple[str, ...], IntArray | None]]:
+    """Yield the groups of a part of ``count`` rows, restricted to a range of positions in the order of creation."""
+    if len(piece) == count:
+        yield from groups
+        return
+    first = 0
+    for names, at in groups:
+        rows = np.arange(count) if at is None else at
+        taken = rows[max(0, piece.start - first) : max(0, piece.stop - first)]
+        if len(taken):
+            yield names, taken
+        first += len(rows)
+
+
 def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str, Column]:
     """Take rows ``at`` (None for all) from each column, dropping columns that become all null."""
     if at is None:
@@ -452,8 +544,9 @@ def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str,
 class _Located:
     """Adds the part's file and first line to a ``ConstraintError`` raised in the block."""
 
-    def __init__(self, rows: NodeRows | RelationshipRows) -> None:
+    def __init__(self, rows: NodeRows | RelationshipRows, piece: range) -> None:
         self._rows = rows
+        self._loaded = f"Only {piece.start:,} rows of this part were" if piece.start else "Nothing of this part was"
 
     def __enter__(self) -> None:
         return None
@@ -463,7 +556,7 @@ class _Located:
         if isinstance(error, ConstraintError) and rows.count:
             first = rows.describe(0, "")
             error.hint = (
-                f"It is in the part that begins at {first.file}:{first.line}. Nothing of this part was loaded; the "
+                f"It is in the part that begins at {first.file}:{first.line}. {self._loaded} loaded; the "
                 "parts before it are, and the import can be resumed."
             )
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import itertools
 import re
+import sys
 from collections.abc import Sequence
 from decimal import Decimal
 from types import NoneType
@@ -34,6 +35,8 @@ TABLE_SPREAD: Final = 8
 """Maximum array entries per key before switching to a dictionary."""
 TABLE_PLACES_MIN: Final = 1 << 16
 """An array of up to this many entries is used however sparse it is."""
+_SAMPLED_KEYS: Final = 100
+"""Entries of a dictionary from which the size of all is estimated."""
 
 
 class Keys:
@@ -200,6 +203,15 @@ class IdMap:
 
     def __len__(self) -> int:
         return self._count
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes."""
+        if self._table is not None:
+            return self._table.nbytes
+        sample = list(itertools.islice(reversed(self._map.items()), _SAMPLED_KEYS))
+        sample_bytes = sum(sys.getsizeof(key) + sys.getsizeof(id) for key, id in sample)
+        return sys.getsizeof(self._map) + sample_bytes * len(self._map) // max(1, len(sample))
 
     def find(self, keys: Keys) -> IntArray:
         """Return the node id for each key, or -1 if the key is unknown."""

@@ -153,8 +153,9 @@ class Imports:
             target: the same for the end nodes.
             progress: called with (rows done, total rows) after each part.
 
-        Each part of 250,000 nodes or a million relationships is one transaction. A failure rolls back its own part and
-        keeps the earlier ones. Errors give the zero-based row. See ``memoradb.storage.arrow`` for the type mapping.
+        Each part of 250,000 nodes or a million relationships is one transaction, or several if ``memory_limit`` needs
+        that. A failure keeps the earlier transactions. Errors give the zero-based row.
+        See ``memoradb.storage.arrow`` for the type mapping.
 
         Raises:
             MissingExtra: pyarrow is not installed.
@@ -353,7 +354,7 @@ class Imports:
                 starts over, keeping what was loaded. None raises an error if an import was interrupted.
             progress: called with the current phase and the fraction complete.
 
-        Each 16 MiB block is one transaction, which also records the import's progress.
+        Each 16 MiB block is one transaction, or several if ``memory_limit`` needs that. Each records the progress.
 
         Raises:
             TooManyBadRows: an ``ArgumentError`` with the file, line, column and reason.

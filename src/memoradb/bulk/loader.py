@@ -1,6 +1,6 @@
 """Load columns into the graph without a statement or Python object per row.
 
-Each part (``tables.PART_ROWS``) is one transaction, which bounds memory. A failure rolls back its own part and keeps
+Each part (``tables.PART_ROWS``) is one transaction, or several under a memory limit (see ``fitting``). A failure keeps
 the earlier ones. Errors give the zero-based row. Endpoint keys are resolved against all nodes with the label: through
 an array for dense integers, otherwise by binary search or a dictionary.
 """
@@ -28,12 +28,14 @@ from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
 from memoradb.core.warning import warn_caller
 from memoradb.storage.engine import Engine
+from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES
 from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from . import tables as parts
 from .columns import Columns, as_column, as_ids, check_name, named
 from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
+from .fitting import Fitting
 from .frames import columns_of, is_pandas
 from .keys import KeyLookup, blank_rows, loaded_before, require_keys
 from .tables import TableParts
@@ -42,10 +44,12 @@ Progress = Callable[[int, int], None] | None
 
 
 class BulkLoader:
-    """Writes columns directly through the storage engine."""
+    """Writes columns directly through the storage engine, for one import."""
 
     def __init__(self, engine: Engine, execute: Execute) -> None:
         self._engine, self._execute = engine, execute
+        self._fitting = Fitting(engine)
+        self._has_created_nodes = False
 
     def _settle(self) -> None:
         self._engine.settle()
@@ -58,7 +62,7 @@ class BulkLoader:
         if key is not None:
             tables.require(key)
         done = 0
-        with self._unique((label,), key, lambda: done):
+        with self._unique((label,), key):
             for columns, rows in tables.parts(parts.PART_ROWS):
                 _require_key(columns, key, done)
                 self._create_nodes((label,), columns, rows, done)
@@ -83,10 +87,10 @@ class BulkLoader:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
         _require_key(ready, key, 0)
         ids: list[int] = []
-        with self._unique(labels, key, lambda: len(ids)):
+        with self._unique(labels, key):
             for start in range(0, rows, parts.PART_ROWS):
                 stop = min(rows, start + parts.PART_ROWS)
-                part = {name: column.slice(start, stop) for name, column in ready.items()}
+                part = _sliced(ready, range(start, stop))
                 ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
         self._settle()
         _warn_of_blank_key(ready, key, 0)
@@ -94,6 +98,16 @@ class BulkLoader:
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         """Commit one part of nodes and return their ids."""
+        ids: list[IntArray] = []
+
+        def commit(piece: range) -> None:
+            ids.append(self._commit_nodes(labels, _sliced(columns, piece), len(piece), first_row + piece.start))
+            self._has_created_nodes |= len(piece) > 0
+
+        self._fitting.write(range(rows), NODE_BYTES, columns, commit)
+        return np.concatenate(ids)
+
+    def _commit_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         try:
             with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
                 with _rows_in_errors(columns, first_row):
@@ -135,13 +149,13 @@ class BulkLoader:
         return error
 
     @contextmanager
-    def _unique(self, labels: Sequence[str], key: str | None, loaded: Callable[[], int]) -> Generator[None]:
+    def _unique(self, labels: Sequence[str], key: str | None) -> Generator[None]:
         """Make ``key`` unique in the first label. A load that fails without any node leaves no new constraint."""
         name = None if key is None else self._create_constraint(labels[0], key)
         try:
             yield
         except (ConstraintError, MemQLError):
-            if name is not None and not loaded():
+            if name is not None and not self._has_created_nodes:
                 self._execute("DROP CONSTRAINT $name IF EXISTS", {"name": name})
             raise
 
@@ -234,7 +248,7 @@ class BulkLoader:
     def _create_in_parts(self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns) -> int:
         for start in range(0, len(from_ids), parts.RELATIONSHIP_PART_ROWS):
             stop = min(len(from_ids), start + parts.RELATIONSHIP_PART_ROWS)
-            part = {name: column.slice(start, stop) for name, column in properties.items()}
+            part = _sliced(properties, range(start, stop))
             self._create_relationships(type, from_ids[start:stop], to_ids[start:stop], part, start)
         self._settle()
         return len(from_ids)
@@ -243,12 +257,22 @@ class BulkLoader:
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
         """Commit one part of relationships."""
-        with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-            sources = _slots(transaction, from_ids, first_row)
-            targets = _slots(transaction, to_ids, first_row)
-            with _rows_in_errors(properties, first_row):
-                transaction.view.create_relationships(type, sources, targets, properties)
-            transaction.commit()
+
+        def commit(piece: range) -> None:
+            columns = _sliced(properties, piece)
+            row = first_row + piece.start
+            with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
+                sources = _slots(transaction, from_ids[piece.start : piece.stop], row)
+                targets = _slots(transaction, to_ids[piece.start : piece.stop], row)
+                with _rows_in_errors(columns, row):
+                    transaction.view.create_relationships(type, sources, targets, columns)
+                transaction.commit()
+
+        self._fitting.write(range(len(from_ids)), RELATIONSHIP_BYTES, properties, commit)
+
+
+def _sliced(columns: Columns, rows: range) -> Columns:
+    return {name: column.slice(rows.start, rows.stop) for name, column in columns.items()}
 
 
 def _keyed_columns(frame: Any, keys: Sequence[object], prefix: str) -> tuple[dict[str, Column], int]:

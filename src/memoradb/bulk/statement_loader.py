@@ -26,6 +26,7 @@ class StatementLoader(BulkLoader):
 
     def __init__(self, execute: Execute, begin: Callable[[], Any]) -> None:
         self._execute, self._begin = execute, begin
+        self._has_created_nodes = False
 
     def _settle(self) -> None:
         pass
@@ -41,6 +42,7 @@ class StatementLoader(BulkLoader):
         text = f"UNWIND $rows AS row CREATE (n{node} {_properties(columns, 0)}) RETURN id(n)"
         with self._begin() as transaction:
             results = [transaction.execute(text, {"rows": batch}) for batch in _batches([], columns, rows)]
+        self._has_created_nodes |= rows > 0
         return np.array([id for result in results for (id,) in result], np.int64)
 
     def _lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:

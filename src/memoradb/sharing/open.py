@@ -157,6 +157,8 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any], own: Se
     if where == "":
         raise ConfigurationError("The path of a database must not be empty.", hint="None opens one in memory.")
     if PROGRAM.get() is not None:  # a command opens its directory once, and closes it
+        if settings["memory_limit"] == DEFAULT_LIMIT:
+            del settings["memory_limit"]  # ``hold`` then takes it from the environment
         return _hold_or_join(where, settings, is_command=True)
     _warn_of_odd_path(where)
     imports = Imports(settings["import_directory"], settings["import_hosts"])
@@ -240,12 +242,13 @@ def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | No
     """Open a directory in this process and accept joiners. ``settings`` are the arguments of ``open``.
 
     ``claim`` is this process's claim on the directory, if any. It is consumed even if opening fails. For
-    ``keeping_seconds``, see ``Door.open``.
+    ``keeping_seconds``, see ``Door.open``. Commands give no ``memory_limit``, and get ``MEMORADB_MEMORY_LIMIT``.
 
     Raises:
         DatabaseLocked: another process has the directory open.
         MemoraDBError: see ``open``.
     """
+    settings.setdefault("memory_limit", os.environ.get("MEMORADB_MEMORY_LIMIT") or DEFAULT_LIMIT)
     with tenured():  # a joiner needs none of these modules
         import memoradb.local  # noqa: F401
         from memoradb.storage.engine import Engine
