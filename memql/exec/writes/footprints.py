@@ -18,6 +18,7 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.values import Value
@@ -365,7 +366,7 @@ class Footprints:
         """Record marks of ``rows``, which are argument rows of the running operator, or else outer rows."""
         running = self._stack[-1] if self._stack else None
         if running is not None and running.is_shared:
-            things = np.unique(things)
+            things = distinct(things)
             self._require_room(len(things) * len(running.rows))
             rows = running.rows.repeat(len(things))
             things = np.tile(things, len(running.rows))
