@@ -13,7 +13,9 @@ import memoradb
 from memoradb.bulk import fitting
 from memoradb.bulk.graph_import import GraphImport
 from memoradb.cli.main import commands
-from memoradb.core.errors import DiskFull, MemoryLimitExceeded
+from memoradb.core.errors import DiskFull, MemoryLimitExceeded, ReadOnlyDatabase
+from memoradb.database import open_here
+from memoradb.storage.engine import Engine
 
 ROWS = 1_500
 TIGHT = "700kB"
@@ -43,7 +45,7 @@ def outcome(db: memoradb.Database, files: dict) -> tuple:
     return done.nodes, done.relationships, done.bad_rows, files["bad_rows"].read_text(), nodes, links
 
 
-@pytest.mark.parametrize(("first", "second"), [(TIGHT, None), (TIGHT, "600kB"), (None, TIGHT)])
+@pytest.mark.parametrize(("first", "second"), [(TIGHT, None), (TIGHT, "900kB"), (None, TIGHT)])
 def test_each_row_is_loaded_once_wherever_the_disk_fills_up(tmp_path, files, monkeypatch, first, second) -> None:
     with memoradb.open(None) as db:
         expected = outcome(db, files)
@@ -84,6 +86,15 @@ def test_columns_of_uneven_size_fit(tmp_path) -> None:
 def test_a_row_that_cannot_fit_is_refused(tmp_path) -> None:
     with memoradb.open(tmp_path / "db", memory_limit=TIGHT) as db, pytest.raises(MemoryLimitExceeded):
         db.import_nodes("A", {"text": ["x" * 1_000_000]})
+
+
+@pytest.mark.parametrize("limit", [None, TIGHT])
+def test_a_read_only_directory_is_reported_as_such(tmp_path, files, limit) -> None:
+    memoradb.open(tmp_path / "db").close()
+    with open_here(str(tmp_path / "db"), opener=Engine.open_read_only, memory_limit=limit) as db:
+        with pytest.raises(ReadOnlyDatabase, match="open for reading only"):
+            db.import_csv(**files)
+        assert db.execute("MATCH (n) RETURN count(n)").value() == 0
 
 
 def test_keys_that_cannot_fit_name_a_limit_that_suffices(tmp_path, monkeypatch) -> None:
