@@ -110,6 +110,8 @@ class Builder(Struct):
     dialect: Dialect
     expressions: Expressions
     origins: dict[object, Origin]
+    tables_read: set[str] = field(default_factory=set)
+    """The labels and types whose files are read."""
     tables: list[Sql] = field(default_factory=list)
     """The common table expressions so far."""
     files: dict[object, Sql] = field(default_factory=dict)

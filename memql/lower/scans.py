@@ -70,6 +70,10 @@ class _Files(Struct):
             flags = {"hive_partitioning": False, "can_have_nan": any(column.nan for column in self.table.columns)}
             options = (exp.EQ(this=exp.Var(this=name), expression=s.node(flag)) for name, flag in flags.items())
             return Relation(source=exp.Table(this=s.call("read_parquet", names, *options), alias=alias))
+        if self.files[0].has_uuids:
+            error = refusal(f"On Spark, `{self.table.name}`, which has a column of Parquet's type UUID,")
+            error.hint = "Spark cannot open such files. Run the statement on DuckDB, or store the UUIDs as text."
+            raise error
         folders = zip(*(path.split("/")[:-1] for path in paths), strict=False)
         folder = "".join(f"{part}/" for part, *_ in takewhile(lambda parts: len(set(parts)) == 1, folders))
         folder, *names = (re.sub(r"[*?\[\]{},\\]", r"\\\g<0>", p) for p in (folder, *(p[len(folder) :] for p in paths)))
@@ -87,7 +91,10 @@ class _Files(Struct):
 
     def _stored(self, name: str) -> Sql:
         fixed = self.files[0].fixed
-        return s.node(fixed[name]) if name in fixed else exp.Column(this=s.quoted(name), table=self.alias)
+        if name in fixed:
+            return s.node(fixed[name])
+        column = exp.Column(this=s.quoted(name), table=self.alias)
+        return s.cast(column, "TEXT") if name in self.files[0].long_decimals else column
 
     def id(self, key: Id) -> Sql:
         if key.salt is None:
@@ -126,7 +133,11 @@ class _Files(Struct):
         if like.kind not in PARTS:
             return self.read(column.name, like if like.kind == column.type else Term("LIST", item=like))
         if like.kind == column.type:
-            return _time(like.kind, column, self._stored)
+            time = _time(like.kind, column, self._stored)
+            if self.files[0].fixed.get(column.parts.get("zone", "")):  # a null has no zone
+                zone = time.parts["zone"].mapped(lambda name: s.case((time.present(), name.sql)))
+                return replace(time, parts=time.parts | {"zone": zone})
+            return time
         positions = s.call(
             "list_transform", self._stored(column.name), s.function(lambda _, i: s.call("position", i), 2)
         )
@@ -140,7 +151,11 @@ def _typed(stored: Sql, like: Term) -> Term:
     """Return a value of a file as a term."""
     if isinstance(stored, exp.Null):
         return like.mapped(absent)
-    made = s.call("epoch_us", stored) if like.kind == "ZONED DATETIME" else s.cast(stored, sql_type(like))
+    is_fixed_number = isinstance(stored, exp.Literal | exp.Paren)
+    if like.kind == "ZONED DATETIME" and not is_fixed_number:
+        made = s.call("epoch_us", stored)
+    else:
+        made = s.cast(stored, sql_type(like))
     # Parquet's statistics leave NaN out. DuckDB is told so; Spark does not use them for a computed value.
     return replace(like, sql=s.op(made, "*", 1.0) if like.kind == "FLOAT" and like.nan else made)
 
@@ -166,9 +181,16 @@ def _groups(builder: Builder, table: Table) -> Iterator[_Files]:
     names = set(filter(re.compile(r"[\w.-]+", re.ASCII).fullmatch, map(_base_name, table.files)))
     apart = isinstance(table, RelationshipTable) and table.id is None and len(names) < len(table.files)
     builder.reads_files = True
+    builder.tables_read.add(table.name)
     groups: dict[object, _Files] = {}
     for file, first in zip(table.files, accumulate((file.rows for file in table.files), initial=0), strict=False):
-        key = file.path if apart else tuple(sorted(file.fixed.items()))
+        form = (
+            tuple(sorted(file.fixed.items())),
+            tuple(sorted(file.types.items())),
+            file.long_decimals,
+            file.has_uuids,
+        )
+        key = file.path if apart else form
         group = groups.setdefault(key, _Files(builder, table, [], [], s.fresh("t")))
         group.files.append(file)
         group.firsts.append(first)
@@ -225,6 +247,7 @@ def relationships(builder: Builder, ways: Sequence[Orientation], variable: str) 
         for files in _groups(builder, table):
             ends = [files.id(table.start), files.id(table.end)]
             rows = files.rows() if way.loops else files.rows().filtered(s.op(ends[0], "<>", ends[1]))
+            rows = _with_both_ends(builder, table, rows, ends)
             id = files.id(table.id) if table.id else files.position(table.first_id)
             parts.append(step(rows, id, table.name, ends, files.properties(origin.wanted), way.backwards))
     if not parts:
@@ -238,6 +261,21 @@ def relationships(builder: Builder, ways: Sequence[Orientation], variable: str) 
             found, node = with_node(builder, found, element.parts[end].sql, frozenset(), own)
             found = found.with_columns({"relationship": replace(element, parts=element.parts | {name: node})})
     return builder.closed(found) if found.joins else found
+
+
+def _with_both_ends(builder: Builder, table: RelationshipTable, rows: Relation, ends: list[Sql]) -> Relation:
+    """Leave out the rows of foreign files in which an end is null or names no node."""
+    for end, labels in zip(ends, (table.start_among, table.end_among), strict=True):
+        if labels:
+            parts = []
+            for own in builder.schema.nodes:
+                for files in _groups(builder, own) if own.name in labels else ():
+                    parts.append(files.rows().with_columns({"id": integer(files.id(own.id))}))
+            known = builder.united(parts)
+            rows = rows.joined(known, [s.op(end, "=", known.columns["id"].sql)], "SEMI")
+        elif table.has_null_ends:
+            rows = rows.filtered(integer(end).present())
+    return rows
 
 
 def with_node(

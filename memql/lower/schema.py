@@ -2,7 +2,7 @@
 
 A node stands in the table of each of its labels; the nodes without labels have a table with the name ``""``. A
 relationship stands in one table of its type. The lowering trusts the description: ids are unique and not null, both
-ends of every relationship exist, and a flag that is false is false for every row.
+ends of every relationship exist unless its table says otherwise, and a flag that is false is false for every row.
 """
 
 from __future__ import annotations
@@ -84,7 +84,16 @@ class File(Struct, frozen=True, omit_defaults=True):
     path: str
     rows: int = 0
     fixed: dict[str, str | int | None] = {}
-    """The table's columns that the file lacks, each with its value in all rows: null, or a partition's value."""
+    """The table's columns that the file lacks, each with its value in all rows: null, or a partition's value.
+
+    A datetime with a zone is given in microseconds. The name of that zone can stand here too, as one of its ``parts``.
+    """
+    types: dict[str, str] = {}
+    """The stored type of each column that has several in the table. An engine would give all files that of one."""
+    long_decimals: tuple[str, ...] = ()
+    """The columns with decimals of more digits than a float has, which engines round correctly only from text."""
+    has_uuids: bool = False
+    """Whether a column has Parquet's type for UUIDs, which keeps Spark from reading the file."""
 
 
 class Table(Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -125,6 +134,11 @@ class RelationshipTable(Table, frozen=True, kw_only=True, omit_defaults=True):
     start_labels: tuple[str, ...] = ()
     """Labels that every start node has. Each saves a join in patterns that ask for it."""
     end_labels: tuple[str, ...] = ()
+    has_null_ends: bool = False
+    """Whether an end is null in some rows. These are no relationships."""
+    start_among: tuple[str, ...] = ()
+    """If some start nodes do not exist, the tables of nodes to look in. Rows without a node are no relationships."""
+    end_among: tuple[str, ...] = ()
 
 
 class VectorIndex(Struct, frozen=True, omit_defaults=True):

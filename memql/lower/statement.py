@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from msgspec import Struct
@@ -63,6 +64,8 @@ class Lowered(Struct, frozen=True):
     columns: tuple[str, ...]
     settings: dict[str, str]
     notifications: list[Notification]
+    tables_read: frozenset[str]
+    """The labels and types whose files the SELECT reads."""
     _terms: list[Term]
     _errors: list[MemoraDBError]
     _uuid: str
@@ -111,16 +114,18 @@ def lower(
                 if isinstance(part, a.SortItem) and isinstance(part.expression, ast_expr.Variable):
                     sort_places.setdefault(part.expression.name, part.span)
             expressions = Expressions(parameters, (clock or SystemClock()).now_ns(), schema.uuid)
-            tree, terms = _repeated(
-                lambda origins: _select(Builder(schema, dialect, expressions, origins), plan.root, sort_places, flat)
-            )
+            tables_read: set[str] = set()
+            new_builder = partial(Builder, schema, dialect, expressions, tables_read=tables_read)
+            tree, terms = _repeated(lambda origins: _select(new_builder(origins), plan.root, sort_places, flat))
             sql, errors = s.written(tree, dialect)
     except MemQLError as error:
         raise error.located(text) from None
     except RecursionError:
         raise too_complex(whole).located(text) from None
     notifications, errors = [note for _, note in placed(plan.remarks, text)], [x.located(text) for x in errors]
-    return Lowered(sql, plan.columns, _SETTINGS[dialect], notifications, terms, errors, schema.uuid)
+    return Lowered(
+        sql, plan.columns, _SETTINGS[dialect], notifications, frozenset(tables_read), terms, errors, schema.uuid
+    )
 
 
 def _check_syntax(statement: a.Statement) -> None:

@@ -43,13 +43,6 @@ def test_a_folder_of_parts_is_one_table(db):
     assert labels(db) == {"Sales": 2}
 
 
-@pytest.mark.parametrize("mark", ["_delta_log/0.json", "metadata/v1.metadata.json"])
-def test_tables_with_superseded_files_are_refused(db, mark):
-    put({"in/sales/part-0.parquet": "PAR1", f"in/sales/{mark}": {}})
-    with pytest.raises(ArgumentError, match="Iceberg or Delta"):
-        db.import_tables("in")
-
-
 def test_an_export_is_read_without_the_files_beside_it(db):
     put({"in/nodes-a.csv": ":ID,:LABEL\n1,A\n", "in/mine.csv": "n\n1\n"})
     assert "left out mine.csv" in db.import_csv("in").notes[0] and labels(db) == {"A": 1}

@@ -2,16 +2,23 @@
 
 import math
 import os
+from decimal import Decimal
 from unittest.mock import Mock, PropertyMock, patch
 
+import pyarrow as pa
 import pytest
+from pyarrow import parquet
 
 import memoradb
+from memoradb.bulk.links import Links
+from memoradb.bulk.open_tables.describe import describe_tables
 from memoradb.core import errors
 from memoradb.fuzz import campaign
 from memoradb.memql.lower.schema import Schema
 from memoradb.memql.lower.statement import lower
 from memoradb.remote.spark import Spark
+from tests.bulk.open_tables.incomplete import check_rows_without_both_ends
+from tests.bulk.versioned.written import Delta, Iceberg, rows_in, rows_of, with_history
 from tests.campaigns import SOAK_SCALE, SOAK_SEED
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
@@ -97,6 +104,25 @@ def test_names_and_values_of_any_spelling_stay_names_and_values(judged, tmp_path
 @pytest.mark.parametrize("name", ["part-{}.parquet", "same name/{}/a[1].parquet"])
 def test_foreign_files_give_exact_patterns(judged, tmp_path, name):
     traps.check_foreign_files(tmp_path, name, judged)
+
+
+def test_tables_that_people_have_give_their_current_rows(engine, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for writer in (Delta, Iceberg):
+        table = with_history(writer, writer.__name__, is_partitioned=True)
+        describe_tables("versioned", [("People", [str(table.folder)])], [], Links())
+        with memoradb.tables("versioned", engine) as versioned:
+            assert rows_in(versioned) == rows_of(table)
+    check_rows_without_both_ends(int, engine)
+    prices = [Decimal("19.99"), Decimal("0.123456789012345678")]
+    for number, (key, price) in enumerate(zip((pa.int8(), pa.int64()), prices, strict=True)):
+        columns = {"id": pa.array([number << 40], key), "price": pa.array([price], pa.decimal128(38, 18))}
+        columns["seen"] = pa.array([0], pa.timestamp("us", "Etc/UTC"))
+        parquet.write_table(pa.table(columns), f"wide-{number}.parquet")
+    describe_tables("widened", [("Row", ["wide-*.parquet"])], [], Links())
+    with memoradb.tables("widened", engine) as widened:
+        rows = widened.execute("MATCH (n) RETURN n.id, n.price, n.seen.timezone ORDER BY n.id").rows
+    assert list(map(list, rows)) == [[0, 19.99, "Etc/UTC"], [1 << 40, float(prices[1]), "Etc/UTC"]]
 
 
 def test_no_generated_query_differs_or_is_rejected(engine, monkeypatch):

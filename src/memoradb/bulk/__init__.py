@@ -10,8 +10,9 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
 - Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
 - Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``json_records`` parses them,
   ``json_tables`` reads plain objects, ``json_shapes`` whole tables and graphs, ``workbooks`` sheets, ``flattening``
-  nested values, ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign``
-  explains the rest, and ``wording`` writes the options in messages.
+  nested values, ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``versioned``
+  finds the current files of Delta and Iceberg. ``foreign`` explains the rest, and ``wording`` writes the
+  options in messages.
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
   ``spellings``. ``guessing_arrow`` speeds that up, ``csv_options`` override it, and ``archives`` opens zip files.
 - Options for all formats: ``value_options`` declares them, and ``conversion`` applies them to the parts of a source.

@@ -6,7 +6,7 @@ import fnmatch
 import glob
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -16,6 +16,9 @@ from .archives import open_archive, split_archive
 from .blocks import size_of
 from .foreign import refuse_ending, refuse_folder
 from .frames import is_frame
+from .versioned.rule import current_files
+from .versioned.stores import DISK
+from .versioned.table_files import TableFile
 from .workbooks import ENDINGS, sheet_paths, split_workbook, takes_book_name
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
@@ -77,27 +80,36 @@ def paths_of(given: object, frames: bool = False) -> list[Any]:
 
 def ending_of(path: str) -> str:
     """Return a file's ending in lower case, ignoring ``.gz``. A sheet or a member has that of its file."""
+    if isinstance(path, TableFile):  # Trino gives them no ending
+        return ".parquet"
     path = (split_workbook(path) or split_object(path) or (path,))[0]
     return os.path.splitext(path.lower().removesuffix(".gz"))[1]
 
 
-def files_at(path: str) -> list[str]:
+def files_at(path: str, reads_tables: bool = True) -> list[str]:
     """Expand a folder, archive, workbook or pattern to its files: headers first, then in the order of their numbers.
+
+    Of a Delta or Iceberg table, only the current files count. A caller that reads no Parquet can turn that off.
 
     Raises:
         ArgumentError: a folder or archive has no data, or the file needs another tool.
     """
     if book := split_workbook(path):
         return [path] if book[1] else sheet_paths(path)
-    if split_object(path) or _is_archived(path):
+    if isinstance(path, TableFile) or split_object(path):
         return [path]
-    if split_archive(path) or os.path.isdir(path):
-        found = data_files(*listing(path))
-    elif not os.path.lexists(path) and (matches := _matches(path)):
-        found = {file for match in matches for file in files_at(match)}
-    else:
-        refuse_ending(path, ending_of(path))
-        return [path]
+    matches = [path]
+    if not split_archive(path) and not os.path.lexists(path):
+        matches = _matches(path) or matches
+    found = {file for match in matches for file in _files_in(match)}
+    if reads_tables and _may_be_table(path):
+        found = set(current_files(DISK, path, matches, found))
+    if found == {path}:
+        if not _is_archived(path):
+            refuse_ending(path, ending_of(path))
+        return list(found)
+    for match in filter(found.__contains__, matches):
+        refuse_ending(match, ending_of(match))
     if not found:
         raise ArgumentError(f"{path} holds no files to import.")
     refuse_folder(path, set(map(os.path.basename, found)))
@@ -106,6 +118,22 @@ def files_at(path: str) -> list[str]:
     if book := next((file for file in found if file.lower().endswith(ENDINGS)), None):
         raise ArgumentError(f"{path} holds the workbook {book}.", hint="Name each file, and unpack archives first.")
     return sorted(found, key=part_order)
+
+
+def _files_in(path: str) -> Collection[str]:
+    """Return the data files in a folder or archive, the sheets of a workbook, or else the path itself."""
+    if split_workbook(path):
+        return sheet_paths(path)
+    if os.path.isdir(path) or (split_archive(path) and not _is_archived(path)):
+        return data_files(*listing(path))
+    return [path]
+
+
+def _may_be_table(path: str) -> bool:
+    """Return false for a file of another format than Parquet, which is read even if it lies in a table's folder."""
+    if FORMATS.get(ending_of(path), "parquet") == "parquet" or path.endswith(".metadata.json"):
+        return True
+    return not (os.path.isfile(path) or _is_archived(path))
 
 
 def split_object(path: str) -> tuple[str, str] | None:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Sequence
-from pathlib import PurePath
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
@@ -67,15 +65,10 @@ def refuse_folder(path: str, names: set[str]) -> None:
         refuse_ending(path, ".md")
 
 
-def refuse_versioned(path: str, names: Sequence[str]) -> None:
-    """Raise ``ArgumentError`` if a folder holds Iceberg or Delta tables, whose files include superseded rows."""
-    folders = {os.path.join(path, os.path.dirname(name)) for name in names}
-    is_iceberg = any(name.endswith(".metadata.json") and PurePath(name).parent.name == "metadata" for name in names)
-    if is_iceberg or any(os.path.isdir(os.path.join(folder, "_delta_log")) for folder in {path, *folders}):
-        way = (
-            "Save each table as plain Parquet. Tables of `memoradb export --tables` are for `memoradb query --tables`."
-        )
-        raise _refusal(path, "tables of Iceberg or Delta", way)
+def refuse_exported_tables(path: str, root: str) -> None:
+    """Raise ``ArgumentError`` if the table at ``root``, which lies below ``path``, is one of our open tables."""
+    if os.path.isdir(os.path.join(os.path.dirname(root), "_memoradb")):
+        raise _refusal(path, "tables of `memoradb export --tables`", "They are for `memoradb query --tables`.")
 
 
 def check_record(path: str, record: dict[str, Any], has_label: bool) -> str | None:

@@ -14,9 +14,13 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from memoradb.core.errors import ArgumentError
+
 from .blocks import open_file, size_of
 from .frames import period_texts
 from .tables import TableParts, arrow_file, empty_batch, opening, require_pyarrow
+from .versioned.stores import file_stamp
+from .versioned.table_files import TableFile
 
 if TYPE_CHECKING:
     import pyarrow
@@ -35,18 +39,24 @@ class ParquetParts(TableParts):
         require_pyarrow("Reading Parquet")
         from pyarrow import parquet
 
-        self.where = where = os.fspath(path)
+        self.where = where = str(os.fspath(path))
+        self.table_file = path if isinstance(path, TableFile) else None
+        """The file as the metadata of a Delta or Iceberg table describes it."""
+        self._stamp = file_stamp(where)
         self._source = remote or partial(arrow_file, where)
         with opening(where, "Parquet"):
             self._metadata = parquet.read_metadata(remote()) if remote else _metadata(where)
             size = remote().seek(0, os.SEEK_END) if remote else size_of(where)
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
+        self._current = self.table_file.current_columns(schema) if self.table_file else None
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
+        self.uuids = [leaf.path for leaf in leaves if str(leaf.logical_type).upper() == "UUID"]
+        """The paths of the columns that have Parquet's type for UUIDs."""
         self.int96 = [leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96"]
         """The columns with Spark's old kind of timestamp, which does not say that it is in UTC."""
         rows = self._metadata.num_rows
-        pandas = schema.pandas_metadata or {}
+        pandas = {} if self.table_file else schema.pandas_metadata or {}
         kinds = {one.get("field_name"): str(one.get("numpy_type")) for one in pandas.get("columns", ())}
         self._periods = {name: kinds[name] for name in schema.names if kinds.get(name, "").startswith("period[")}
         # pandas stores an index of evenly spaced integers, such as ids, only as metadata.
@@ -68,10 +78,28 @@ class ParquetParts(TableParts):
             self._source(), metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit, pre_buffer=False
         )
 
-    def _read(self, rows: int, int96_unit: str) -> Iterator[Any]:
-        with self._open(int96_unit) as file:
-            if self.rows:  # pyarrow 19 fails on a file without row groups
-                yield from file.iter_batches(batch_size=rows)
+    def stored_columns(self, names: list[str], rows: int) -> Iterator[Any]:
+        """Yield batches of some columns as pyarrow reads them, without reading the others."""
+        return self._read(rows, "us", names)
+
+    def _read(self, rows: int, int96_unit: str, names: list[str] | None = None) -> Iterator[Any]:
+        try:
+            with self._open(int96_unit) as file:
+                if self.rows:  # pyarrow 19 fails on a file without row groups
+                    for batch in file.iter_batches(batch_size=rows, columns=names):
+                        self._require_unchanged()
+                        yield batch
+        except Exception:
+            self._require_unchanged()
+            raise
+
+    def _require_unchanged(self) -> None:
+        """The footer was read earlier, and would give wrong rows for a file that was written again."""
+        stamp = file_stamp(self.where)
+        if stamp != self._stamp:
+            change = "removed" if stamp is None else "written again"
+            hint = "Run it again when no other program changes the files."
+            raise ArgumentError(f"{self.where} was {change} while it was read.", hint=hint)
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
         batches = self._read(rows, "us")
@@ -88,6 +116,8 @@ class ParquetParts(TableParts):
         if not {"UUID", "INTERVAL"}.isdisjoint(self._logical_types):
             leaves = iter(self._logical_types)
             batch = pyarrow.record_batch([_typed(array, leaves) for array in batch.columns], batch.schema.names)
+        if self._current is not None:
+            batch = batch.select(self._current)
         for name, kind in self._periods.items():
             batch = batch.set_column(batch.schema.get_field_index(name), name, period_texts(batch[name], kind))
         for name, numbers in self._ranges.items():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import chain, takewhile
 from pathlib import PurePath
@@ -11,6 +11,7 @@ from typing import Any, Final
 from urllib.parse import unquote
 
 from .columns import named
+from .parquet import ParquetParts
 from .tables import Derived, TableParts
 
 _NULL: Final = "__HIVE_DEFAULT_PARTITION__"
@@ -28,24 +29,39 @@ def partition_of(path: str) -> dict[str, str | None]:
 
 
 def with_partitions(tables: Sequence[TableParts], note: Callable[[str], None] = lambda text: None) -> list[TableParts]:
-    """Add the partition columns that the files lack. Each column has one type in all files."""
+    """Add the partition columns that the files lack."""
+    return list(map(with_constants, tables, partition_values(tables, note)))
+
+
+def partition_values(tables: Sequence[TableParts], note: Callable[[str], None]) -> list[dict[str, Any]]:
+    """Return Arrow scalars for the partition columns that each file lacks. Each column has one type in all files.
+
+    The metadata of a Delta or Iceberg table declares them, and the names of its folders mean nothing.
+    """
+    declared = [table.table_file if isinstance(table, ParquetParts) else None for table in tables]
+    texts = [{} if file else partition_of(table.where) for table, file in zip(tables, declared, strict=True)]
+    values = {name: _typed([one.get(name) for one in texts]) for name in dict.fromkeys(chain(*texts))}
+    found: list[dict[str, Any]] = []
+    for number, (table, file) in enumerate(zip(tables, declared, strict=True)):
+        if file:
+            added = file.absent_columns(table.names)
+        else:
+            added = {name: column[number] for name, column in values.items() if name not in table.names}
+            if added:
+                note(f"columns from the names of folders: {named(added)}")
+        found.append(added)
+    return found
+
+
+def with_constants(table: TableParts, values: Mapping[str, Any]) -> TableParts:
+    """Add a column for each Arrow scalar."""
     import pyarrow
 
-    texts = [partition_of(table.where) for table in tables]
-    values = {name: _typed([one.get(name) for one in texts]) for name in dict.fromkeys(chain(*texts))}
+    def columns(batch: Any) -> Iterator[tuple[str, Any]]:
+        yield from zip(table.names, batch.columns, strict=True)
+        yield from ((name, pyarrow.repeat(value, batch.num_rows)) for name, value in values.items())
 
-    def extended(number: int, table: TableParts) -> TableParts:
-        added = {name: column[number] for name, column in values.items() if name not in table.names}
-        if added:
-            note(f"columns from the names of folders: {named(added)}")
-
-        def columns(batch: Any) -> Iterator[tuple[str, Any]]:
-            yield from zip(table.names, batch.columns, strict=True)
-            yield from ((name, pyarrow.repeat(value, batch.num_rows)) for name, value in added.items())
-
-        return Derived(table, columns) if added else table
-
-    return [extended(number, table) for number, table in enumerate(tables)]
+    return Derived(table, columns) if values else table
 
 
 def _typed(texts: list[str | None]) -> Any:

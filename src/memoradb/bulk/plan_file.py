@@ -20,6 +20,7 @@ from memoradb.core.printable import printable
 from .blocks import size_of
 from .file_groups import files_at, split_object
 from .plan import Doubt, Entry, ForeignKey, Nodes, Plan, Relationships, Settings, TableEntry
+from .versioned.table_files import TableFile
 from .wording import did_you_mean, shell_word
 
 T = TypeVar("T", bound=msgspec.Struct)
@@ -86,9 +87,10 @@ def _relative(files: list[Any], folder: str) -> list[str]:
     """Return the paths of some files from a folder. All parts of a table are named by their folder, which may grow."""
     if not all(isinstance(file, str) for file in files):
         raise ConfigurationError("A plan names files, so it cannot have a data frame.", hint="Save it as Parquet.")
-    if len(files) > 1:
+    is_versioned = isinstance(files[0], TableFile)
+    if len(files) > 1 or is_versioned:
         with suppress(MemoraDBError, ValueError):
-            parent = os.path.commonpath(files)
+            parent = files[0].version.root if is_versioned else os.path.commonpath(files)
             files = [parent] if parent and files_at(parent) == files else files
     paths: list[str] = []
     for file in files:

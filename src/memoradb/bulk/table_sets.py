@@ -27,8 +27,11 @@ from .file_groups import (
     listing,
     part_order,
 )
-from .foreign import refuse_versioned
+from .foreign import refuse_exported_tables
 from .frames import is_frame
+from .versioned.rule import current_files
+from .versioned.stores import DISK, ancestors
+from .versioned.table_files import TableFile
 from .workbooks import ENDINGS, skipped_sheets, split_workbook
 
 _EXPORTED: Final = (".csv", ".csv.gz", ".parquet", ".arrow", ".feather")
@@ -81,32 +84,48 @@ def tables_at(path: str, forms: Collection[str], notes: list[str]) -> list[tuple
     if not is_folder(path):
         if (book := split_workbook(path)) and not book[1]:
             notes += skipped_sheets(path)
-        return [(label_of(file), [file]) for file in files_at(path)]
+        places: dict[str, list[str]] = {}
+        for file in files_at(path):
+            places.setdefault(file.version.root if isinstance(file, TableFile) else file, []).append(file)
+        return [(_label_at(place, files), files) for place, files in places.items()]
     folder, names = listing(path)
     visible = [os.path.join(folder, name) for name in names if is_visible(name)]
     books = [file for file in visible if file.lower().endswith(ENDINGS) and os.path.isfile(file)]
     # ``files_at`` refuses what needs another tool, and takes any ending if none is known.
-    known = [file for file in visible if ending_of(file) in FORMATS] if books else files_at(path)
+    reads_tables = "parquet" in forms
+    if books:
+        known = [file for file in visible if ending_of(file) in FORMATS]
+        if reads_tables:
+            known = current_files(DISK, path, [path], known)
+    else:
+        known = files_at(path, reads_tables)
+    roots = {file.version.root for file in known if isinstance(file, TableFile)}
+    for root in roots.difference(ancestors(os.path.abspath(path))):
+        refuse_exported_tables(path, root)
     wanted = [
         file for file in known if FORMATS.get(ending_of(file)) in (*forms, None) and (file in books or size_of(file))
     ]
-    if not (tables := _exported(path, wanted)):
-        if any(file.endswith(".parquet") for file in wanted):
-            refuse_versioned(folder, names)
-        tables = _outermost(sorted(wanted))
+    tables = _exported(path, wanted) or _outermost(sorted(wanted))
     if not tables:
         raise ArgumentError(f"{path} holds no files to import as {' or '.join(forms)}.")
-    if others := sorted(set(visible).difference(*tables.values())):
+    unread = set(visible).difference(*tables.values())
+    roots_read = roots.intersection(tables)
+    if others := sorted(file for file in unread if roots_read.isdisjoint(ancestors(os.path.abspath(file)))):
         shown = ", ".join(os.path.relpath(file, path) for file in others[:_SHOWN_MAX])
         more = f" and {len(others) - _SHOWN_MAX:,} more" if others[_SHOWN_MAX:] else ""
         notes.append(f"{path}: left out {shown}{more}; name a table's file to import it")
     found: list[tuple[str, list[str]]] = []
     for place, files in tables.items():
-        if place in files:
-            found += tables_at(place, forms, notes) if place in books else [(label_of(place), files)]
+        if place in books:
+            found += tables_at(place, forms, notes)
         else:
-            found.append((label_for(PurePath(os.path.abspath(place)).stem), sorted(files, key=part_order)))
+            found.append((_label_at(place, files), sorted(files, key=part_order)))
     return found
+
+
+def _label_at(place: str, files: Sequence[str]) -> str:
+    """Return the label for a table that is one file, or a folder."""
+    return label_of(place) if place in files else label_for(PurePath(os.path.abspath(place)).stem)
 
 
 def _exported(path: str, files: Sequence[str]) -> dict[str, list[str]]:
@@ -125,8 +144,10 @@ def _outermost(files: Sequence[str]) -> dict[str, list[str]]:
             place = folder
         while FORMATS.get(ending_of(file)) != "csv" and "=" in os.path.basename(folder):  # see ``partitions``
             place = folder = os.path.dirname(folder)
+        if isinstance(file, TableFile):
+            place = file.version.root
         tables.setdefault(place, []).append(file)
-    depths = {place: len(PurePath(place).parts) for place in tables}
+    depths = {place: len(PurePath(os.path.abspath(place)).parts) for place in tables}
     # Parts that lie beside whole tables are no nearer than these.
     beside = {place for place in tables if any(os.path.dirname(other) == place != other for other in tables)}
     nearest = min((depth + (place in beside) for place, depth in depths.items()), default=0)

@@ -21,12 +21,13 @@ def tables() -> None:
     multiple=True,
     required=True,
     metavar="LABEL=PATH[,PATH...]",
-    help="Parquet files, folders or patterns, local or in an object store. May be repeated.",
+    help="Parquet files, folders, patterns, or Delta or Iceberg tables, local or in an object store. May be repeated.",
 )
 @click.option("--relationships", multiple=True, metavar="TYPE=PATH[,PATH...]", help="Likewise, for relationships.")
 @click.option("--key", multiple=True, metavar="[LABEL=]COLUMN", help="The column that identifies a table's nodes.")
 @click.option("--from", "source", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the start nodes.")
 @click.option("--to", "target", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the end nodes.")
+@click.option("--skip-dangling", is_flag=True, help="Leave out relationships whose start or end node does not exist.")
 @click.option(
     "--ignore", multiple=True, metavar="COLUMN", help="Leave a column out. May be repeated, like all options."
 )
@@ -37,12 +38,14 @@ def create(
     key: tuple[str, ...],
     source: tuple[str, ...],
     target: tuple[str, ...],
+    skip_dangling: bool,
     ignore: tuple[str, ...],
 ) -> None:
     """Describe Parquet files for `query --tables`, without copying them.
 
     DIRECTORY receives a small manifest. It is empty, or has an earlier description. Keys and endpoints are found as by
-    `memoradb import`. All files are read once, to check them; run the command again when they have changed.
+    `memoradb import`. All files are read once, to check them. Run the command again when they have changed: it then
+    checks the new ones.
 
     \b
     Example:
@@ -63,7 +66,7 @@ def create(
     groups = [split_group(option) for option in nodes], [split_group(option) for option in relationships]
     with finished() as done:
         with progress("Checking") as report:
-            described = describe_tables(directory, *groups, Links(key, source, target), ignore, report)
+            described = describe_tables(directory, *groups, Links(key, source, target), ignore, report, skip_dangling)
         for note in described.notes:
             click.echo(printable(note, keep=""), err=True)
         done(f"Described {elements(vars(described))} in {directory}")

@@ -73,7 +73,8 @@ def tables(
     """
     import_extra("sqlglot", "spark" if engine else "tables", "A query on tables")
     limit = parse_limit(memory_limit or DEFAULT_LIMIT, machine_memory()) or QUERY_MEMORY_BYTES
-    read_manifest(location := os.fspath(directory))
+    location = os.fspath(directory)
+    read_manifest(location, names=())
     result_bytes_max = limit if memory_limit else min(limit, QUERY_MEMORY_BYTES)
     return Tables(location, Spark(engine) if engine else DuckDB(limit), result_bytes_max, SystemClock())
 
@@ -167,10 +168,15 @@ class Tables:
     def _lowered(self, query: str, parameters: Mapping[str, Any] | None, flat: bool = False) -> tuple[Schema, Lowered]:
         from memoradb.memql.lower.statement import lower  # needs sqlglot
 
-        schema = read_manifest(self._location)
         given = normalise_parameters(parameters or {})
-        addressed = schema.relocated(self._engine.address)
-        return schema, lower(query, given, addressed, self._engine.dialect, flat=flat, clock=self._clock)
+        schema = read_manifest(self._location, names=())
+        while True:
+            addressed = schema.relocated(self._engine.address)
+            lowered = lower(query, given, addressed, self._engine.dialect, flat=flat, clock=self._clock)
+            checked = read_manifest(self._location, lowered.tables_read)
+            if checked == schema:
+                return schema, lowered
+            schema = checked  # an export has replaced the tables meanwhile
 
     def _cancellation(self, options: Options) -> Cancellation:
         deadline_ns = None if options.timeout_ms is None else self._clock.monotonic_ns() + options.timeout_ms * 10**6
@@ -219,6 +225,6 @@ class Tables:
                     if wait([running], CHECK_SECONDS).done:
                         break
                 raise
-            if read_manifest(self._location) != schema:  # the cause of a failure, or of wrong rows
+            if read_manifest(self._location, lowered.tables_read) != schema:  # the cause of a failure, or of wrong rows
                 raise TablesChanged(f"The tables in {schema.location} were replaced meanwhile.", hint="Run it again.")
             return running.result()

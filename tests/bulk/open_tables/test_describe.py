@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import shutil
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
+from uuid import UUID
 
 import pytest
 
@@ -22,9 +24,11 @@ from pyarrow import parquet
 
 from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
-from memoradb.bulk.open_tables.manifest import read_manifest
+from memoradb.bulk.open_tables.manifest import newest, read_manifest
 from memoradb.bulk.open_tables.places import place_at
+from memoradb.bulk.parquet import ParquetParts
 from memoradb.memql.lower.schema import Id, Schema
+from tests.bulk.open_tables.incomplete import check_rows_without_both_ends
 
 
 @pytest.fixture(autouse=True)
@@ -137,7 +141,6 @@ def test_ends_without_a_label_need_keys_that_no_two_labels_share():
         ([1, 2, 2], [1], r"people: two nodes of `Person` have the key '2' in `id`"),
         (["a", "a"], ["a"], r"two nodes of `Person` have the key 'a'"),
         ([1, None], [1], r"people, row 2: the key in `id` is null"),
-        ([1], [1, 1, None], r"knows, row 3: the key in `src` is null"),
         ([1], [1, 8, 7], r"knows: `src` is 7, but no node of `Person` has the `id` 7. Such rows of `KNOWS`: 2"),
         (["a"], ["A"], r"`src` is 'A', but no node"),
         (pa.array([], pa.int64()), [1], r"`src` is 1, but no node"),
@@ -165,7 +168,6 @@ def test_bad_keys_are_refused_with_their_file(keys, ends, message):
         (pa.array([1], pa.timestamp("ns")), "not in whole microseconds"),
         ([date(1500, 1, 1)], "before 1582"),
         (pa.array([1 << 63], pa.uint64()), "beyond 64 bits"),
-        ([Decimal("0.12345678901234567890")], "more digits"),
         (pa.array([b"\xff"]).view(pa.string()), "not UTF-8"),
     ],
 )
@@ -180,7 +182,7 @@ def test_a_column_that_engines_read_otherwise_is_refused_unless_it_is_ignored(va
     ("other", "message"),
     [
         ({"id": [2], "x": ["1"]}, r"1\.parquet: the column `x` is of type string, but double in .*0\.parquet"),
-        ({"id": [2], "x": pa.array([1], pa.float32())}, "of type float, but double"),
+        ({"id": [2], "x": [1]}, "of type int64, but double"),
         ({"id": [2], "X": [1.0]}, "cannot tell the column `X`"),
         ({"x": [2.0]}, r"has its keys in `id`, but .*1\.parquet in `x`"),
         ({"id": [1]}, r"0\.parquet and .*1\.parquet: two nodes"),
@@ -196,7 +198,7 @@ def test_files_that_do_not_fit_together_are_refused(other, message):
 
 @pytest.mark.parametrize(
     ("name", "message"),
-    [("_temporary/0", "still being written"), ("_delta_log/0.json", "Delta"), ("1.parquet", "cannot be read as Parq")],
+    [("_temporary/0", "still being written"), (".hoodie/0.commit", "Hudi"), ("1.parquet", "cannot be read as Parq")],
 )
 def test_a_folder_that_is_half_written_or_no_plain_table_is_refused(name, message):
     write("people/0.parquet", {"id": [1]})
@@ -282,14 +284,105 @@ def write_annotated() -> None:
     write("lives", {":START_ID(P)": [1, 2], ":END_ID(C)": ["São", "1"]})
 
 
-@pytest.mark.parametrize("write_files", [write_many_types, write_annotated])
+def write_widened() -> None:
+    widths = [
+        (pa.int8(), pa.float32(), pa.decimal128(38, 18), pa.timestamp("ms", "Etc/UTC")),
+        (pa.int64(), pa.float64(), pa.decimal128(4, 2), pa.timestamp("us", "+00:00")),
+        (pa.uint32(), pa.float32(), pa.decimal128(38, 30), pa.timestamp("us", "GMT")),
+    ]
+    for number, (integer, real, decimal, zoned) in enumerate(widths):
+        people = {
+            "id": pa.array([number, (100, 1 << 40, 1 << 31)[number]], integer),
+            "score": pa.array([0.1, None], real),
+            "price": pa.array([Decimal("19.99"), Decimal("-0.07")], decimal),
+            "long": [Decimal("0.12345678901234567890"), None],
+            "seen": pa.array([1_000, None], zoned),
+        }
+        write(f"people/{number}.parquet", people)
+    write("cities[1]", {"id": [1]})
+    write("lives/0.parquet", {"person_id": pa.array([1], pa.int8()), "city": [1]})
+    write("lives/1.parquet", {"person_id": [1 << 40], "city": [1]})
+
+
+def write_uuids() -> None:
+    keys = [UUID(int=number * 0x0123_4567_89AB_CDEF_0F1E_2D3C_4B5A_6900) for number in range(3)]
+    uuids = pa.array([key.bytes for key in keys], pa.uuid())
+    write("people", {"id": uuids, "twin": pa.array([keys[1].bytes, None, None], pa.uuid())}, store_schema=False)
+    write("cities[1]", {"id": uuids})
+    write("lives", {"person_id": uuids[1:], "city": [str(key) for key in keys[:2]]})
+
+
+@pytest.mark.parametrize("write_files", [write_many_types, write_annotated, write_widened, write_uuids])
 def test_a_description_gives_the_same_graph_as_an_import(db, write_files):
     pytest.importorskip("sqlglot")
     write_files()
     nodes, relationships = {"Person": "people", "City": "cities[1]"}, {"LIVES_IN": "lives"}
     assert not db.import_tables(nodes=nodes, relationships=relationships).bad_rows
-    described(nodes, relationships)
+    assert described(nodes, relationships) == described(nodes, relationships)
     with memoradb.tables("graph") as tables:
         for query in ("MATCH (n) RETURN n AS x", "MATCH ()-[x]->() RETURN x"):
             assert len({one.id for one in tables.execute(query).column("x")}) == len(db.execute(query).rows)
         assert content(tables) == content(db)
+        if write_files is write_widened:
+            query = "MATCH (n:Person) RETURN n.seen.timezone, n.seen IS NULL, n.price = 19.99 ORDER BY n.id"
+            assert tables.execute(query).rows == db.execute(query).rows
+
+
+def test_uuids_are_refused_for_spark_before_anything_runs():
+    pytest.importorskip("sqlglot")
+    from memoradb.memql.lower.statement import NotLowered, lower
+
+    write_uuids()
+    with pytest.raises(NotLowered, match=r"On Spark, `Person`.*UUID"):
+        lower("MATCH (n) RETURN count(n)", {}, described({"Person": "people"}), "spark")
+
+
+@pytest.mark.parametrize("key", [int, str])
+def test_rows_without_both_ends_are_no_relationships(key):
+    pytest.importorskip("sqlglot")
+    check_rows_without_both_ends(key)
+
+
+def test_only_a_description_that_the_last_release_would_misread_has_the_new_format():
+    write("people", {"id": [1]})
+    for end, expected in ((1, 2), (None, 3)):
+        write("knows", {"src": [1, 1], "dst": [1, end]})
+        described({"Person": "people"}, {"KNOWS": "knows"})
+        assert newest(place_at(os.path.abspath("graph"))).format == expected
+
+
+def test_a_new_partition_is_checked_alone_and_stops_only_the_queries_on_its_table():
+    pytest.importorskip("sqlglot")
+    write("people/day=1/0.parquet", {"id": [1, 2], "score": [float("nan"), 1]})
+    write("knows/src=1/0.parquet", {"dst": [2, None], "big": [1 << 60, 1]})
+    nodes, relationships = {"Person": "people"}, {"KNOWS": "knows"}
+    described(nodes, relationships)
+
+    def columns_read() -> dict[str, list[str] | None]:
+        """Describe the files again, and check that a first description gives the same."""
+        with patch.object(ParquetParts, "_read", autospec=True, side_effect=ParquetParts._read) as read:
+            schema = described(nodes, relationships)
+        shutil.rmtree("graph")
+        assert described(nodes, relationships) == schema
+        return {
+            Path(file.where).parent.name: next(iter(names), None) for (file, _, _, *names), _ in read.call_args_list
+        }
+
+    write("knows/src=2/0.parquet", {"dst": [1]})
+    with memoradb.tables("graph") as tables:
+        assert tables.execute("MATCH (p:Person) RETURN count(p)").value() == 2
+        with pytest.raises(TablesChanged, match="is new"):
+            tables.execute("MATCH ()-->() RETURN count(*)")
+        assert columns_read() == {"day=1": ["id"], "src=2": None}
+        assert tables.execute("MATCH ()-->() RETURN count(*)").value() == 2
+    write("people/day=2/0.parquet", {"id": [3]})
+    assert columns_read() == {"day=1": ["id"], "day=2": None}
+    os.remove("people/day=2/0.parquet")
+    assert columns_read() == {"day=1": ["id"], "src=1": ["dst"], "src=2": ["dst"]}
+
+    write("people/day=2/0.parquet", {"id": [2]})
+    with pytest.raises(ArgumentError, match="two nodes"):
+        described(nodes, relationships)
+    os.remove("people/day=1/0.parquet")
+    with pytest.raises(ArgumentError, match="`src` is 1, but no node"):
+        described(nodes, relationships)

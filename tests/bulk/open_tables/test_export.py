@@ -371,7 +371,7 @@ def test_stored_times_are_read_and_can_be_exported_over(db, stored, folder):
 @pytest.mark.parametrize(
     ("text", "error", "message"),
     [
-        ('{"format": 3}', ConfigurationError, "format 3.*reads up to 2"),
+        ('{"format": 4}', ConfigurationError, "format 4.*reads up to 3"),
         ('{"format": 1, "nu', CorruptionError, "damaged"),
     ],
 )

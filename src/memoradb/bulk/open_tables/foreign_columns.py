@@ -1,14 +1,16 @@
 """Decide which columns of foreign files an engine reads exactly as ``memoradb import`` does, and check their values.
 
-Refused are structs, maps, nested lists, lists with nulls, times of day, durations, UUIDs, zones other than UTC,
-fractions of microseconds, dates outside 1582 to 9999, and decimals with more digits than a float. A file may lack a
-column, but may not give it another type.
+Refused are structs, maps, nested lists, lists with nulls, times of day, durations, zones other than UTC, fractions of
+microseconds, and dates outside 1582 to 9999. A file may lack a column or store it wider, but may not give it a type
+that is another one in MemQL.
 """
 
 from __future__ import annotations
 
+import re
 from typing import Any, Final
 
+import numpy as np
 import pyarrow as pa
 import pyarrow.compute
 
@@ -25,6 +27,11 @@ _DAY_US: Final = 86_400_000_000
 _DAYS: Final = range(-141_427, DAYS.stop)
 """The days from 1582-10-15 on. Some writers count earlier ones in the Julian calendar."""
 
+_UTC: Final = re.compile(r"(?i:utc)|[+-]00:?00|(?P<name>(Etc/)?(UTC|UCT|GMT([+-]?0)?|Greenwich|Universal|Zulu))")
+"""The spellings of UTC in Arrow's types. An import keeps the ``name`` as the zone of each value."""
+
+_HEX_DIGITS: Final = np.frombuffer(b"0123456789abcdef", np.uint8)
+
 
 def stored_type(kind: Any) -> Any:
     """Return an Arrow type without the differences that Parquet does not have."""
@@ -40,16 +47,50 @@ def stored_type(kind: Any) -> Any:
 def type_of(kind: Any) -> str | None:
     """Return the ``Column.type`` for a ``stored_type``, or None if there is none."""
     if pa.types.is_list(kind):
-        item = None if pa.types.is_decimal(kind.value_type) else type_of(kind.value_type)
+        is_converted = pa.types.is_decimal(kind.value_type) or kind.value_type == pa.uuid()
+        item = None if is_converted else type_of(kind.value_type)
         return f"LIST<{item}>" if item in PLAIN else None
     if pa.types.is_timestamp(kind):
-        return {None: "LOCAL DATETIME", "UTC": "ZONED DATETIME"}.get(kind.tz)
+        if kind.tz is None:
+            return "LOCAL DATETIME"
+        return "ZONED DATETIME" if _UTC.fullmatch(kind.tz) else None
+    if kind == pa.uuid():
+        return "STRING"
     if pa.types.is_decimal(kind):
         return "INTEGER" if kind.scale == 0 else "FLOAT"
     if pa.types.is_integer(kind):
         return "INTEGER"
     names = {"bool": "BOOLEAN", "float": "FLOAT", "double": "FLOAT", "string": "STRING", "binary": "BYTES"}
     return "DATE" if pa.types.is_date(kind) else names.get(str(kind))
+
+
+def zone_name(kind: Any) -> str | None:
+    """Return the name of the zone that the values of an Arrow type have, if it is another name for UTC."""
+    found = pa.types.is_timestamp(kind) and _UTC.fullmatch(kind.tz or "")
+    return found["name"] if found else None
+
+
+def fixed_value(value: Any) -> str | int | None:
+    """Return an Arrow scalar as ``File.fixed`` holds it."""
+    kind = value.type
+    if not value.is_valid or pa.types.is_integer(kind):
+        return value.as_py()
+    if pa.types.is_timestamp(kind) and kind.tz:
+        return value.cast(ARROW_TYPES["ZONED DATETIME"]).value
+    if pa.types.is_floating(kind) or kind == pa.uuid():
+        return str(value.as_py())
+    return value.cast(pa.string()).as_py()
+
+
+def uuid_texts(array: Any) -> Any:
+    """Return UUIDs in their usual spelling. The array has no nulls, and may hold them as 16 bytes."""
+    array = getattr(array, "storage", array)
+    if not len(array):
+        return pa.array([], pa.string())
+    octets = np.frombuffer(array.buffers()[1], np.uint8, 16 * len(array), 16 * array.offset)
+    digits = _HEX_DIGITS[np.stack([octets >> 4, octets & 15], axis=1)].reshape(-1, 32)
+    texts = np.ascontiguousarray(np.insert(digits, [8, 12, 16, 20], ord("-"), axis=1))
+    return pa.array(texts.view("S36").ravel(), pa.binary()).cast(pa.string())
 
 
 def declared_type(field: Field, kind: Any) -> str | None:
@@ -71,6 +112,8 @@ def checked_flags(array: Any, type: str) -> tuple[bool, bool]:
         if (items := array.flatten()).null_count:
             raise ValueError("a list with a null")
         return checked_flags(items, type[5:-1] if type != "VECTOR" else "FLOAT")
+    if array.type == pa.uuid():
+        return False, False
     try:
         values = array.cast(pa.large_string() if type == "STRING" else ARROW_TYPES[type])
         values.validate(full=True)
@@ -81,8 +124,13 @@ def checked_flags(array: Any, type: str) -> tuple[bool, bool]:
         numbers, day = (values.cast("int32"), 1) if type == "DATE" else (values.cast("int64"), _DAY_US)
         if any(one is not None and one // day not in _DAYS for one in compute.min_max(numbers).as_py().values()):
             raise ValueError("a date before 1582-10-15 or after 9999, on which engines disagree")
-    if type == "FLOAT" and pa.types.is_decimal(array.type):
-        # Up to this size the engines divide two exact floats, which rounds as the import does.
-        if array.type.scale > 22 or (compute.max(compute.abs(values)).as_py() or 0) * 10**array.type.scale > EXACT_MAX:
-            raise ValueError("a decimal with more digits than a float has")
     return flags_of(values)
+
+
+def has_long_decimal(array: Any) -> bool:
+    """Return whether a decimal is no quotient of two exact floats, which is how the engines convert it."""
+    kind = array.type
+    if not pa.types.is_decimal(kind) or kind.scale == 0:
+        return False
+    largest = compute.max(compute.abs(array.cast(pa.float64()))).as_py() or 0
+    return kind.scale > 22 or largest * 10**kind.scale > EXACT_MAX

@@ -19,7 +19,7 @@ from memoradb.core.errors import ArgumentError, StorageError
 from memoradb.core.values import INTEGER_MAX
 from memoradb.memql.lower.schema import Id
 
-from .foreign_columns import compute
+from .foreign_columns import compute, uuid_texts
 
 MEMORY_LIMIT: Final = "1GB"
 
@@ -45,11 +45,10 @@ class KeyCheck:
         self._writers: dict[Keys, Any] = {}
         self._numbers: dict[Keys, int] = {}
 
-    def add(self, keys: Keys, array: Any, where: str, first_row: int) -> None:
-        """Keep a batch of a column, which starts at a row of the file ``where``."""
-        if array.null_count:
-            row = first_row + compute.index(array.is_null(), True).as_py() + 1
-            raise ArgumentError(f"{where}, row {row:,}: the key in `{keys.column}` is null.")
+    def add(self, keys: Keys, array: Any, where: str) -> None:
+        """Keep a batch of a column of the file ``where``. It has no nulls."""
+        if keys.is_text and (array.type == pa.uuid() or array.type == pa.binary(16)):
+            array = uuid_texts(array)
         try:
             array = array.cast(pa.string() if keys.is_text else pa.int64())
         except pa.ArrowInvalid:
@@ -73,7 +72,8 @@ class KeyCheck:
         """Set each ``id``. Raise ``ArgumentError`` if two nodes would have the same."""
         self.close()
         for keys in self._writers:
-            self._engine.read_parquet(f"{self._folder}/{self._numbers[keys]}.parquet").create_view(self._view(keys))
+            path = f"{self._folder}/{self._numbers[keys]}.parquet"
+            self._engine.read_parquet(path, file_row_number=True).create_view(self._view(keys))
         top = None
         for space in dict.fromkeys(keys.space for keys in nodes):
             own = [keys for keys in nodes if keys.space == space]
@@ -96,26 +96,48 @@ class KeyCheck:
             found = f"SELECT number, text, file FROM ({rows}) WHERE id = {identity} ORDER BY ALL LIMIT 2"
             raise _twice([(nodes[n], text, file) for n, text, file in self._engine.execute(found, values).fetchall()])
 
-    def labels_at(self, ends: Keys, nodes: Sequence[Keys]) -> tuple[str, ...]:
-        """Set the ``id`` of ends and return the labels that all have. Raise ``ArgumentError`` if a node is missing."""
-        own = [keys for keys in nodes if keys.space == ends.space]
-        ends.id = Id(ends.column, own[0].id.offset, own[0].id.salt)
-        known = " UNION ALL ".join(f"SELECT {n} AS number, key FROM {self._view(keys)}" for n, keys in enumerate(own))
-        joined = f"{self._view(ends)} AS ends LEFT JOIN ({known}) USING (key)"
-        counts = dict(self._engine.execute(f"SELECT number, count(*) FROM {joined} GROUP BY number").fetchall())
-        if None in counts:
-            first = f"SELECT file, ends.key FROM {joined} WHERE number IS NULL ORDER BY ALL LIMIT 1"
-            file, key = self._engine.execute(first).fetchone()
-            labels = " or ".join(f"`{keys.name}` has the `{keys.column}`" for keys in own)
-            raise ArgumentError(
-                f"{file}: `{ends.column}` is {key!r}, but no node of {labels} {key!r}. "
-                f"Such rows of `{ends.name}`: {counts[None]:,}.",
-                hint="Check --key, --from and --to. Otherwise remove those rows, or add their nodes.",
-            )
-        return tuple(own[number].name for number in counts if len(counts) == 1 and own[number].name)
+    def labels_at(self, ends: Keys, nodes: Sequence[Keys]) -> dict[str, set[str | None]]:
+        """Return, for each file that was added, the labels of the nodes at these ends. None is a missing node."""
+        found: dict[str, set[str | None]] = {}
+        if ends in self._writers:
+            own = nodes_for(ends, nodes)
+            query = f"SELECT DISTINCT file, number FROM {self._joined(ends, nodes)}"
+            for file, number in self._engine.execute(query).fetchall():
+                found.setdefault(file, set()).add(None if number is None else own[number].name)
+        return found
+
+    def dangling_rows(self, both_ends: Sequence[Keys], nodes: Sequence[Keys]) -> dict[str, int]:
+        """Count the rows of each file in which a node is missing. Both ends were added in the same order."""
+        missing = " UNION ".join(
+            f"SELECT file, file_row_number FROM {self._joined(ends, nodes)} WHERE number IS NULL" for ends in both_ends
+        )
+        return dict(self._engine.execute(f"SELECT file, count(*) FROM ({missing}) GROUP BY file").fetchall())
+
+    def dangling_error(self, ends: Keys, nodes: Sequence[Keys]) -> ArgumentError:
+        """Return the error that names the first of the missing nodes at these ends."""
+        missing = f"FROM {self._joined(ends, nodes)} WHERE number IS NULL"
+        first = f"SELECT file, ends.key, count(*) OVER () {missing} ORDER BY ALL LIMIT 1"
+        file, key, count = self._engine.execute(first).fetchone()
+        labels = " or ".join(f"`{keys.name}` has the `{keys.column}`" for keys in nodes_for(ends, nodes))
+        return ArgumentError(
+            f"{file}: `{ends.column}` is {key!r}, but no node of {labels} {key!r}. "
+            f"Such rows of `{ends.name}`: {count:,}.",
+            hint="Check --key, --from and --to. Otherwise add their nodes, or leave them out with --skip-dangling.",
+        )
+
+    def _joined(self, ends: Keys, nodes: Sequence[Keys]) -> str:
+        """Return the SQL for the ends, each with the ``number`` of its table among ``nodes_for``, or null."""
+        own = enumerate(nodes_for(ends, nodes))
+        known = " UNION ALL ".join(f"SELECT {number} AS number, key FROM {self._view(keys)}" for number, keys in own)
+        return f"{self._view(ends)} AS ends LEFT JOIN ({known}) USING (key)"
 
     def _view(self, keys: Keys) -> str:
         return f"keys_{self._numbers[keys]}"
+
+
+def nodes_for(ends: Keys, nodes: Sequence[Keys]) -> list[Keys]:
+    """Return the keys of the tables to which some ends may refer."""
+    return [keys for keys in nodes if keys.space == ends.space]
 
 
 def _id(keys: Keys, number: int) -> str:

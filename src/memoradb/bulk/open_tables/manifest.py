@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Collection
 from typing import Final
 
 import msgspec
@@ -18,6 +19,8 @@ from memoradb.memql.lower.schema import Schema
 from .places import place_at
 
 FORMAT: Final = 2
+FORMAT_MAX: Final = 3
+"""The format of the descriptions that a reader of format 2 would misread; see ``format_for``."""
 FOLDER: Final = "_memoradb"
 """Spark, Hive and our own import skip names with an underscore."""
 
@@ -27,6 +30,22 @@ _NAME: Final = re.compile(rf"{FOLDER}/\d{{10}}\.json")
 
 class _Header(Struct, frozen=True):
     format: int
+
+
+class FileCheck(Struct, frozen=True, omit_defaults=True):
+    """What reading a described file has shown. The next description does not read it again."""
+
+    nan: tuple[str, ...] = ()
+    """The columns for which ``Column.nan`` holds."""
+    large: tuple[str, ...] = ()
+    """The columns for which ``Column.large`` holds."""
+    long_decimals: tuple[str, ...] = ()
+    end_labels: tuple[tuple[str | None, ...], ...] = ()
+    """For relationships, the labels that were found at the start and at the end. None stands for a missing node."""
+    null_rows: int = 0
+    """The rows with an end that is null."""
+    dangling_rows: int = 0
+    """The other rows with an end that names no node."""
 
 
 class Manifest(_Header, frozen=True, omit_defaults=True):
@@ -50,6 +69,10 @@ class Manifest(_Header, frozen=True, omit_defaults=True):
     """The highest id that a column of any table has ever had."""
     schema_ids: dict[str, int] = {}
     """The number of the manifest with which each folder's table got its present columns."""
+    table_sources: dict[str, tuple[str, ...]] = {}
+    """The ``sources`` of each label and type. Release 0.8.0 did not record them."""
+    checks: dict[str, FileCheck] = {}
+    """The check of each described file, by a hash of its version and of how its columns are used."""
 
     @property
     def origin(self) -> str:
@@ -65,9 +88,22 @@ def origin_of(uuid: str | None, spaces: tuple[str, ...] | None = None) -> str:
     return f"an export of {scope} of the database {uuid}"
 
 
-def read_manifest(directory: str | os.PathLike[str]) -> Schema:
+def format_for(schema: Schema) -> int:
+    """Return the lowest format whose readers understand a description."""
+    for table in schema.relationships:
+        if table.has_null_ends or table.start_among or table.end_among:
+            return FORMAT_MAX
+    for table in (*schema.nodes, *schema.relationships):
+        has_zones = any(column.parts for column in table.columns)
+        if has_zones or any(file.types or file.long_decimals or file.has_uuids for file in table.files):
+            return FORMAT_MAX
+    return FORMAT
+
+
+def read_manifest(directory: str | os.PathLike[str], names: Collection[str] | None = None) -> Schema:
     """Return the newest schema in a folder or object store, after checking that its files are unchanged.
 
+    Only the tables of the labels and types in ``names`` are checked, by default all.
     Call it before a query. If it returns the same after the query, no file has changed meanwhile.
 
     Raises:
@@ -78,7 +114,7 @@ def read_manifest(directory: str | os.PathLike[str]) -> Schema:
     place = place_at(locate(directory))
     manifest = newest(place)
     while manifest is not None:
-        changed = _changed_file(place, manifest)
+        changed = _changed_file(place, manifest, names)
         if changed is None:
             return replace(manifest.schema, location=place.location)
         checked, manifest = manifest, newest(place)
@@ -94,19 +130,25 @@ def read_manifest(directory: str | os.PathLike[str]) -> Schema:
     )
 
 
-def _changed_file(place: Target, manifest: Manifest) -> str | None:
+def _changed_file(place: Target, manifest: Manifest, names: Collection[str] | None) -> str | None:
+    tables = [*manifest.schema.nodes, *manifest.schema.relationships]
+    tables = [table for table in tables if names is None or table.name in names]
+    if not tables:
+        return None
     if manifest.sources:
         from .sources import files_of
 
+        sources = {source for table in tables for source in manifest.table_sources.get(table.name, manifest.sources)}
         try:
-            found = {path: stamp for source in manifest.sources for path, stamp in files_of(source).items()}
+            found = {path: stamp for source in sorted(sources) for path, stamp in files_of(source).items()}
         except ArgumentError as error:
             return error.message.removesuffix(".")
         if added := found.keys() - manifest.sizes.keys():
             return f"{min(added)} is new"
     else:
         found = {name: (stat.size, None) for name, stat in place.stat("").items()}
-    for path, size in manifest.sizes.items():
+    for path in (file.path for table in tables for file in table.files):
+        size = manifest.sizes[path]
         if path not in found:
             return f"{path} is missing"
         if found[path][0] != size:
@@ -135,9 +177,9 @@ def newest(place: Target) -> Manifest | None:
             return None
         data = place.read(name)
     try:
-        if (format := msgspec.json.decode(data, type=_Header).format) > FORMAT:
+        if (format := msgspec.json.decode(data, type=_Header).format) > FORMAT_MAX:
             raise ConfigurationError(
-                f"The tables in {place.location} have format {format}, and this version reads up to {FORMAT}.",
+                f"The tables in {place.location} have format {format}, and this version reads up to {FORMAT_MAX}.",
                 hint="Upgrade MemoraDB.",
             )
         return msgspec.json.decode(data, type=Manifest)

@@ -5,28 +5,29 @@ from __future__ import annotations
 import io
 import os
 import re
+from collections.abc import Hashable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from memoradb.backup.object_store import ObjectStore
-from memoradb.core.errors import ArgumentError
+from memoradb.backup.target import Stat
+from memoradb.core.errors import ArgumentError, BackupError
 
 from ..file_groups import data_files, files_at
+from ..versioned.rule import current_files
+from ..versioned.stores import ancestors
 
-_MARKERS: Final = {
-    "_temporary": "is still being written, or its job has failed",
-    "_delta_log": "is a Delta table, whose files also hold deleted rows",
-    ".hoodie": "is a Hudi table, whose files also hold deleted rows",
-    "metadata": "is an Iceberg table, whose files also hold deleted rows",
-}
-"""The folders which show that the files beside them are not simply the rows of a table."""
+_UNFINISHED: Final = "_temporary"
+"""The folder in which Spark and Hadoop keep the files of a job until it succeeds."""
 
 
 def files_of(source: str) -> dict[str, tuple[int, str]]:
     """Return the size of each file, and a text that changes when it is written. ``source`` is absolute, or a URL.
 
+    The current files of a Delta or Iceberg table are given as ``TableFile``.
+
     Raises:
-        ArgumentError: there is no such file, or the folder is no plain and complete table.
+        ArgumentError: there is no such file, or the table is incomplete or cannot be read.
     """
     found = _local(source) if os.path.isabs(source) else _remote(source)
     if not found:
@@ -34,15 +35,16 @@ def files_of(source: str) -> dict[str, tuple[int, str]]:
     return found
 
 
-def _refuse_marked(source: str, names: set[str]) -> None:
-    for marker in sorted(names.intersection(_MARKERS)):
-        raise ArgumentError(f"{source} {_MARKERS[marker]}: it holds `{marker}`.", hint="Write it as plain Parquet.")
+def _refuse_unfinished(source: str, names: set[str]) -> None:
+    if _UNFINISHED in names:
+        message = f"{source} is still being written, or its job has failed: it holds `{_UNFINISHED}`."
+        raise ArgumentError(message, hint="Wait for the job, or run it again.")
 
 
 def _local(source: str) -> dict[str, tuple[int, str]]:
     try:
         if os.path.isdir(source):
-            _refuse_marked(source, set(os.listdir(source)))
+            _refuse_unfinished(source, set(os.listdir(source)))
         stats = {path: os.stat(path) for path in files_at(source) if os.path.isfile(path)}
     except OSError as error:
         raise ArgumentError(f"{source} cannot be read: {error}.") from error
@@ -50,16 +52,79 @@ def _local(source: str) -> dict[str, tuple[int, str]]:
 
 
 def _remote(source: str) -> dict[str, tuple[int, str]]:
-    bucket, pattern = _split(source)
-    store, parts = ObjectStore(bucket), pattern.split("/") if pattern else []
+    url, pattern = _split(source)
+    bucket = _Bucket(url)
+    parts = pattern.split("/") if pattern else []
     folder = re.sub(r"/?[^/]*[*\[].*", "", pattern)
-    listed = store.stat(folder) or store.stat(folder.rpartition("/")[0])  # the second finds a single object
+    listed = bucket.list(folder) or bucket.list(folder.rpartition("/")[0])  # the second finds a single object
     below = {name: "/".join(name.split("/")[len(parts) :]) for name in listed if _matches(name.split("/"), parts)}
-    _refuse_marked(source, {rest.partition("/")[0] for rest in below.values()})
+    _refuse_unfinished(source, {rest.partition("/")[0] for rest in below.values()})
     inner = data_files("", [rest for rest in below.values() if rest])
-    names = sorted(name for name, rest in below.items() if not rest or rest in inner)
     # Some writers mark each folder with an empty object.
-    return {f"{bucket}/{name}": (listed[name].size, _tag(listed[name].version)) for name in names if listed[name].size}
+    files = [f"{url}/{name}" for name, rest in below.items() if (not rest or rest in inner) and listed[name].size]
+    matches = {"/".join([url, *name.split("/")[: len(parts)]]) for name in below}
+    stats = {file: bucket.stat(file) for file in sorted(current_files(bucket, source, matches, files))}
+    return {file: (stat.size, _tag(stat.version)) for file, stat in stats.items()}
+
+
+class _Bucket:
+    """A ``versioned.stores.Store`` that lists each folder once, with all that is below it."""
+
+    def __init__(self, url: str) -> None:
+        self._url = url
+        self._store = ObjectStore(url)
+        self._listed: set[str] = set()
+        self._folders: dict[str, dict[str, Stat]] = {}
+        """The objects directly in each folder that was found, by the folder's URL."""
+
+    def list(self, folder: str) -> dict[str, Stat]:
+        """Return the objects below a folder, by their names in the bucket."""
+        found = self._store.stat(folder)
+        self._listed.add(f"{self._url}/{folder}".removesuffix("/"))
+        for key, stat in found.items():
+            parent, _, name = f"{self._url}/{key}".rpartition("/")
+            if parent not in self._folders:
+                for above in ancestors(parent):
+                    self._folders.setdefault(above, {})
+            self._folders[parent][name] = stat
+        return found
+
+    def stat(self, path: str) -> Stat:
+        """Return what the listing says of an object that exists."""
+        folder, _, name = path.rpartition("/")
+        return self._folders[folder][name]
+
+    def spellings(self, path: str) -> Sequence[str]:
+        return [path]
+
+    def located(self, location: str) -> str:
+        location = re.sub(r"\As3[an]://", "s3://", location)
+        return re.sub(r"\A(?:abfs|wasb)s?://([^@/]+)@[^/]+", r"az://\1", location)
+
+    def has_folder(self, path: str) -> bool:
+        self.entries(path)
+        return path in self._folders
+
+    def has_file(self, path: str) -> bool:
+        folder, _, name = path.rpartition("/")
+        return name in self.entries(folder)
+
+    def entries(self, folder: str) -> Mapping[str, Hashable]:
+        url, name = _split(folder)
+        if url == self._url and self._listed.isdisjoint(ancestors(folder)):
+            try:
+                self.list(name)
+            except BackupError as error:
+                if " answered 403" not in error.message:  # rights often end at the table's own prefix
+                    raise
+        return self._folders.get(folder, {})
+
+    def read(self, path: str) -> bytes:
+        url, name = _split(path)
+        data = self._store.read(name) if url == self._url else None
+        if data is None:
+            raise FileNotFoundError(f"{path} is missing")
+        return data
 
 
 def _tag(version: Any) -> str:
