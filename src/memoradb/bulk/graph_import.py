@@ -39,6 +39,7 @@ from .ids import ANY_SPACE, IdMap, Keys, zeros_differ
 from .rows import Choice, NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .unindexed import UnindexedValues
+from .versioned.table_files import TableFile
 from .wording import no_effect
 from .workbooks import split_workbook
 
@@ -184,7 +185,9 @@ class GraphImport:
         self._bytes = 0
         self._notes: list[str] = []
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
-        self._paths = {digest(os.fsencode(os.path.abspath(file))).hex()[:16] for file in source.files}
+        # Another version of a Delta or Iceberg table may share no file with this one.
+        roots = {file.version.root for file in source.files if isinstance(file, TableFile)}
+        self._paths = {digest(os.fsencode(os.path.abspath(path))).hex()[:16] for path in (*source.files, *roots)}
         self._begin(False if is_dry_run else resume)
 
     def _begin(self, resume: bool | None) -> None:
