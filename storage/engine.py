@@ -39,6 +39,7 @@ from memoradb.core.errors import (
     MemoraDBError,
     OutcomeUnknown,
     ReadOnlyDatabase,
+    SnapshotTooOld,
     StorageError,
 )
 from memoradb.core.forks import hold_during_forks, reset_in_children
@@ -166,6 +167,8 @@ class Engine:
         self._late_commits = IoThread()
         """Publishes the commits whose writers have stopped waiting."""
         self.memory = MemoryPool(memory_limit, self._measure_memory, self._reclaim_if_lost)
+        self.memory.measure_if_idle = self._measure_if_idle
+        self.memory.checkpoint_now = self._checkpoint_for_memory
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
         self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
@@ -249,6 +252,7 @@ class Engine:
                 cipher=self.cipher,
                 memory=self.memory,
                 on_expired=self.history.expire,
+                has_latest_format=lambda: self.has_latest_format(),
             )
             assert self.space is not None
             self.space.on_low = self.checkpointer.sweep_soon
@@ -1082,8 +1086,13 @@ class Engine:
         for index in self.store.indexes.values():
             if is_fulltext(index):
                 index.drop_caches()
-        with sections.CRITICAL:
-            if self.writer_lock.try_acquire():  # otherwise the next writer that is short of memory measures
+        self._measure_if_idle()
+
+    def _measure_if_idle(self) -> None:
+        with sections.CRITICAL, self.writer_lock.keeping_offer():
+            if self.writer_lock.keep():
+                self.memory.measure(self.store)
+            elif self.writer_lock.try_acquire():  # otherwise the next writer that is short of memory measures
                 try:
                     self.memory.measure(self.store)
                 finally:
@@ -1092,10 +1101,28 @@ class Engine:
     def _measure_memory(self) -> None:
         """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
         self.reclaimer.await_pass()
-        with self.writer_lock.held(check_cancelled):
-            self.memory.measure(self.store)
+        self._measure_when_idle()
         if self.checkpointer is not None:
             self.checkpointer.hurry()
+
+    def _measure_when_idle(self) -> None:
+        with self.writer_lock.keeping_offer(), self.writer_lock.held(check_cancelled):
+            self.memory.measure(self.store)
+
+    def _checkpoint_for_memory(self) -> str | None:
+        """Wait for the checkpoint that ``_measure_memory`` has requested, or write it. Return why that failed."""
+        if self.checkpointer is None:
+            return None
+        self.writer_lock.surrender()
+        if self.writer_lock.is_mine():  # a running checkpoint would wait for this thread
+            return None
+        before_wait()
+        try:
+            self.checkpoint(borrows=False)
+        except (StorageError, SnapshotTooOld) as error:
+            return error.message
+        self._measure_when_idle()
+        return None
 
     def _reclaim_if_lost(self) -> None:
         if self.reclaimer.may_free:
@@ -1120,10 +1147,11 @@ class Engine:
 
     # --- checkpoints
 
-    def checkpoint(self) -> None:
+    def checkpoint(self, borrows: bool = True) -> None:
         """Write the latest state to files, so that recovery can skip the log up to here.
 
         Reads and writes continue concurrently. A database without files only frees what was deleted.
+        For ``borrows``, see ``spare_bytes``.
 
         Raises:
             DiskFull: the disk is full; the log still holds all data.
@@ -1133,9 +1161,9 @@ class Engine:
         is_outermost = not sections.local.state.depth
         while True:
             with sections.CRITICAL, suppress(_AskedToStop):
-                return self._checkpoint(gives_way=is_outermost)
+                return self._checkpoint(gives_way=is_outermost, borrows=borrows)
 
-    def _checkpoint(self, gives_way: bool) -> None:
+    def _checkpoint(self, gives_way: bool, borrows: bool = True) -> None:
         """Make one attempt, inside a section. If it ``gives_way``, Ctrl-C or the like raises ``_AskedToStop``."""
         if self.path is not None:
             self._check_writable()
@@ -1151,7 +1179,7 @@ class Engine:
                 if token is not None:
                     token.check()
 
-            self.checkpointer.checkpoint(check)
+            self.checkpointer.checkpoint(check, borrows=borrows)
         elif not self.supervisor.is_closing:
             self._reclaim_now()
 

@@ -2,6 +2,7 @@
 
 The graph reports its size through ``GraphStore.memory_bytes``. Pages mapped from checkpoints are excluded, because the
 operating system can reclaim them. Between measurements, growth is estimated from the committed data.
+A structure that loads on first use is noted in ``LOADS``, and the graph is measured before that could matter.
 
 A transaction reserves memory before it buffers a write. It reserves twice the size, since both it and the graph hold
 the data at commit. An oversized write therefore fails in its statement, before anything is logged or applied, and a
@@ -11,7 +12,7 @@ Sorts, aggregations and joins share what is left, and spill to disk beyond it. T
 statement whose values cannot spill is refused once they exceed what is left by more than its allowance.
 
 Caches count as part of the graph. They are dropped before a write or a statement is refused. A write also waits until
-what was deleted has been freed.
+what was deleted has been freed, and until a checkpoint has moved to files what can be mapped.
 """
 
 from __future__ import annotations
@@ -38,6 +39,8 @@ from memoradb.core.machine import private_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.vector_columns import VectorColumn
+
+from .disk.loads import LOADS
 
 if TYPE_CHECKING:
     from .store.graph_store import GraphStore
@@ -97,6 +100,16 @@ class MemoryTotal:
         """What statements hold beyond their allowances; see ``StatementMemory``."""
         self.lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
         self.pools: weakref.WeakKeyDictionary[MemoryPool, None] = weakref.WeakKeyDictionary()
+        self.loads_counted = LOADS.bytes
+        """The value of ``LOADS`` at the latest ``count_loads``."""
+
+    def count_loads(self) -> None:
+        """Measure the graphs that may have loaded something. The caller must not hold the lock."""
+        with self.lock:
+            self.loads_counted = LOADS.bytes
+            pools = list(self.pools)
+        for pool in pools:
+            pool.count_loads()
 
     def drop_caches(self) -> None:
         """Empty the caches of every pool. The caller must not hold the lock, which a cache takes after its own."""
@@ -119,7 +132,12 @@ class MemoryPool:
         self.decrypted_bytes: Callable[[], int] | None = None
         """Measures the arrays that an encrypted store has decrypted, which reads add to as well."""
         self.reclaim_now = reclaim_now
-        """Frees deleted data and calls ``measure``, as the last step before a write is refused."""
+        """Frees deleted data and calls ``measure``."""
+        self.measure_if_idle: Callable[[], None] = lambda: None
+        """Calls ``measure``, unless another thread is writing."""
+        self.checkpoint_now: Callable[[], str | None] = lambda: None
+        """Waits for a checkpoint and calls ``measure``, before a write is refused. Returns why that failed."""
+        self._loads_counted = LOADS.bytes
         self._caches: dict[str, CacheShare] = {}
         self._cached = 0
         self._decrypted = 0
@@ -152,11 +170,24 @@ class MemoryPool:
     def metrics(self) -> dict[str, int | float]:
         """Return the memory gauges for ``Engine.metrics``."""
         self._count_decrypted()
+        self.count_loads()
         return {
             "graph_bytes": self.graph_bytes,
             "transaction_bytes": self.transaction_bytes,
             "memory_limit_bytes": self.limit or 0,
         }
+
+    def count_loads(self) -> None:
+        """Measure the graph if it may have loaded something. If a writer prevents that, its commit does it."""
+        if self._loads_counted != LOADS.bytes:
+            self.measure_if_idle()
+
+    def count_loads_before(self, size: int) -> None:
+        """Count what was loaded under this limit, if that could leave less than ``size`` bytes."""
+        total = self._total
+        uncounted = LOADS.bytes - total.loads_counted
+        if uncounted and self.limit is not None and total.bytes + uncounted + size > self.limit:
+            total.count_loads()
 
     def _count_decrypted(self) -> None:
         if self.decrypted_bytes is not None:
@@ -194,23 +225,45 @@ class MemoryPool:
         limit = self.limit
         if self.decrypted_bytes is not None:
             self._count_decrypted()
+        if LOADS.bytes != self._total.loads_counted:
+            self.count_loads_before(size)
+        failure = None
         if limit is not None and self._total.bytes + size > limit:
-            # The estimate ignores memory that deletes and checkpoints have freed, so measuring often suffices.
-            for relieve in (self.measure_now, self._total.drop_caches, self.reclaim_now):
-                if self._total.bytes + size > limit:
-                    relieve()
+            failure = self._relieve(size, limit)
         with self._lock:
             if limit is not None and self._total.bytes + size > limit:
-                raise MemoryLimitExceeded(
-                    f"The write needs {size:,} bytes more, but graph and transactions may take {limit:,} bytes and "
-                    f"take {self._total.bytes:,}.",
-                    limit="memory_limit",
-                    value=limit,
-                    hint="Nothing was changed. Write less in one transaction, delete what is not needed, or open the "
-                    "database with a larger memory_limit. Deleted data stays until older transactions have ended.",
-                )
+                raise self._refusal(size, limit, failure)
             self.transaction_bytes += size
             self._total.bytes += size
+
+    def _relieve(self, size: int, limit: int) -> str | None:
+        """Free memory until ``size`` bytes fit. Return why a checkpoint has failed, if one has."""
+        # The estimate ignores memory that deletes and checkpoints have freed, so measuring often suffices.
+        for relieve in (self.measure_now, self._total.drop_caches, self.reclaim_now):
+            relieve()
+            if self._total.bytes + size <= limit:
+                return None
+        if self.transaction_bytes + size > limit:  # not even an empty graph would help
+            return None
+        failure = self.checkpoint_now()
+        self._count_decrypted()
+        return failure
+
+    def _refusal(self, size: int, limit: int, failure: str | None) -> MemoryLimitExceeded:
+        needed_mb = math.ceil((self._total.bytes + size) / 1e6)
+        message = (
+            f"The write needs {size:,} bytes more, but graph and transactions may take {limit:,} bytes and "
+            f"take {self._total.bytes:,}. It needs a memory_limit of at least {needed_mb}MB."
+        )
+        if failure is not None:
+            message += f" No data could be moved to files: {failure}"
+        return MemoryLimitExceeded(
+            message,
+            limit="memory_limit",
+            value=limit,
+            hint="Nothing was changed. Write less in one transaction, delete what is not needed, or open the "
+            "database with a larger memory_limit. Deleted data stays until older transactions have ended.",
+        )
 
     def give_back(self, size: int) -> None:
         """Release ``size`` reserved bytes."""
@@ -231,11 +284,12 @@ class MemoryPool:
             self.transaction_bytes -= given_back
             self._grown += size
             self._total.bytes += size - given_back
-        if self._grown > self._measure_due:
+        if self._grown + LOADS.bytes - self._loads_counted > self._measure_due:
             self.measure(store)
 
     def measure(self, store: GraphStore) -> None:
         """Replace the estimate with the store's measured size. Must not run concurrently with a write."""
+        self._loads_counted = LOADS.bytes
         found = store.memory_bytes
         with self._lock:
             self._total.bytes += found - self._measured - self._grown
@@ -308,6 +362,7 @@ class StatementMemory:
             QueryMemoryExceeded: the other statements, the graphs and the transactions leave less.
         """
         limit = self._pool.limit
+        self._pool.count_loads_before(self._total.statement_bytes + size - self._bytes)
         if self._total.statement_bytes + size - self._bytes > self._pool.free_bytes:
             self._total.drop_caches()
         with self._total.lock:

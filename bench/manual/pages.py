@@ -163,6 +163,15 @@ def _sizing() -> Table:
     return table
 
 
+def _people() -> Table:
+    table: Table = [["Part", "MB", "Bytes for each node"]]
+    for row in load(RESULTS / "storage.json")["rows"]:
+        section, _, name = row["name"].partition(": ")
+        if section == "people":
+            table.append([name, row["measured"], round(row["ratio"])])
+    return table
+
+
 def _remains() -> Table:
     sizes: dict[str, list[int]] = {}
     for row in load(RESULTS / "turnover.json")["rows"]:
@@ -185,7 +194,7 @@ def blocks() -> dict[Path, dict[str, str]]:
     """Return the generated parts of each page, by name."""
     results = load(SAVED)["rows"]
     summary = {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))}
-    storage = {"sizing": markdown(_sizing()), "remains": markdown(_remains())}
+    storage = {"sizing": markdown(_sizing()), "people": markdown(_people()), "remains": markdown(_remains())}
     pages = {README: summary, HEADLINES: summary, STORAGE: storage}
     for result in results:
         pages.setdefault(_page_of(result["name"]), {})[result["name"]] = _with_caption(result)

@@ -34,19 +34,19 @@ def _rows(first: int, count: int) -> list[dict[str, object]]:
     return rows
 
 
-def _files(folder: Path) -> dict[Path, int]:
+def data_files(folder: Path) -> dict[Path, int]:
     return {file: file.stat().st_size for file in folder.glob("*/*") if file.parent.name != "log"}
 
 
 def _checkpoint_bytes(database: memoradb.Database, folder: Path, text: str, **parameters: object) -> int:
-    before = _files(folder)
+    before = data_files(folder)
     database.execute(text, parameters)
     database.execute("CALL db.awaitIndexes(3600)")
     database.checkpoint()
-    return sum(size for file, size in _files(folder).items() if file not in before)
+    return sum(size for file, size in data_files(folder).items() if file not in before)
 
 
-def _private_bytes() -> int:
+def private_bytes() -> int:
     status = Path("/proc/self/status").read_text("ascii")
     return int(status.partition("RssAnon:")[2].split()[0]) * 1024
 
@@ -57,12 +57,12 @@ def memory_of_documents(folder: str) -> dict[str, int]:
     found, [query] = {}, _rows(0, 1)
     with memoradb.open(folder) as database:
         database.execute("MATCH (c:Chunk {id: 7}) RETURN c.text")
-        found["private memory after opening and reading one text"] = _private_bytes()
+        found["private memory after opening and reading one text"] = private_bytes()
         database.execute("CALL db.index.fulltext.queryNodes('words', left($text, 40), {limit: 10})", query)
         database.execute("CALL db.index.vector.queryNodes('meaning', 10, $embedding)", query)
-        found["private memory after a search in each index"] = _private_bytes()
+        found["private memory after a search in each index"] = private_bytes()
         database.execute("MATCH (c:Chunk) RETURN sum(size(c.text))")
-        found["private memory after reading all texts"] = _private_bytes()
+        found["private memory after reading all texts"] = private_bytes()
     return found
 
 
@@ -72,7 +72,7 @@ def measure(count: int) -> list[Row]:
     with memoradb.open(folder) as database:
         for first in range(0, count, _BATCH):
             database.execute(_CREATE, {"rows": _rows(first, min(_BATCH, count - first))})
-    found["files of the graph"] = sum(_files(folder).values())
+    found["files of the graph"] = sum(data_files(folder).values())
     found["log of the load"] = sum(file.stat().st_size for file in folder.glob("log/*"))
     with memoradb.open(folder) as database:
         for kind, text in _INDEXES.items():

@@ -1,6 +1,6 @@
 """Measures commits, bulk loads, startup, checkpoint pauses, historical reads and memory use.
 
-    make bench-storage [ONLY=commit,bulk,open,pause,past,purge,memory]
+    make bench-storage [ONLY=commit,bulk,open,pause,past,purge,memory,documents,people]
 
 Every section runs in its own processes. The peers are Python's SQLite and Ladybug, which is installed into
 ``.cache/peers`` on first use. The main database has 1M nodes and 10M relationships and is built once per run.
@@ -39,6 +39,7 @@ from bench.parts import (
 from bench.report import ROUNDS, Row, alternate, calibration, median_us, publish
 
 from .documents import measure as measure_documents
+from .people import measure as measure_people
 
 SHIM = Path(__file__).with_name("fsync_shim.c")
 NODES, RELATIONSHIPS = 1_000_000, 10_000_000
@@ -657,12 +658,20 @@ def documents(setup: Setup) -> list[Row]:
     return measure_documents(setup.size(10_000))
 
 
+@section
+def people(setup: Setup) -> list[Row]:
+    """Measure the disk space and memory of five million indexed nodes."""
+    count = setup.size(5_000_000)
+    return measure_people(Path(setup.fixture("make_people", count)), count)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="", help="sections, separated by commas (default: all)")
+    parser.add_argument("--fixtures", type=Path, help="a folder that keeps the prepared databases between runs")
     options = parser.parse_args()
     names = [name for name in options.only.split(",") if name] or list(SECTIONS)
-    setup = Setup(fixtures=home("fixtures"))
+    setup = Setup(fixtures=options.fixtures or home("fixtures"))
     rows: list[Row] = []
     for name in names:
         found = SECTIONS[name](setup)

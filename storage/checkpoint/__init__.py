@@ -3,7 +3,7 @@
 Start with ``checkpointer``, which schedules and writes checkpoints while transactions continue.
 
 - ``contents`` converts a store to sections and back; ``opener`` opens a checkpoint as a store.
-- ``indexes`` has the sections of range, composite, text and point indexes, and of the orders of strings.
+- ``indexes`` has the sections of range, composite, text and point indexes, and of the orders and hashes of strings.
 - ``container`` is the file format of a section; ``packed`` is its compressed form for older checkpoints.
 - ``manifest`` lists a checkpoint's files, and verifies and garbage-collects them; ``files`` writes and maps them.
 - ``retention`` decides how much history is kept, and ``thinning`` which checkpoints; ``inventory`` removes the rest.

@@ -162,6 +162,7 @@ class Checkpointer:
         cipher: Cipher | None,
         memory: MemoryPool,
         on_expired: Callable[[int, int], None],
+        has_latest_format: Callable[[], bool],
     ) -> None:
         """Create a checkpointer without starting its jobs.
 
@@ -181,11 +182,13 @@ class Checkpointer:
             cipher: encrypts the files.
             memory: limits the rebuilt columns, which are in memory until they are written.
             on_expired: hides what has expired of a history with a duration; see ``History.expire``.
+            has_latest_format: see ``Engine.has_latest_format``.
         """
         self.cipher = cipher
         self.memory = memory
         self.format: Callable[[], int] = lambda: FORMAT
         """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
+        self._has_latest_format = has_latest_format
         self.on_expired = on_expired
         self._pause = pause
         self._members = members
@@ -526,13 +529,16 @@ class Checkpointer:
             self._fold(at_rest=True)
             expiry = self._expiry()
             ends_segment = expiry is not None and expiry.needs_segment(self._store.position)
+            is_latest = False
+            with suppress(StorageError):  # raising the format needs room, which this checkpoint may free
+                is_latest = self._has_latest_format()
             with self._lock:
                 if ends_segment:
                     self._writer.end_segment()
                 if self._shipping is not None:
                     self._shipping.prepare()
                 point = self._writer.point_at(self._store.position)
-                pin = Pin(self._store, self.format(), budget)
+                pin = Pin(self._store, self.format(), budget, is_latest)
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
                 self._replay_ns, self._lacks_index = 0, False
                 members = self._members()

@@ -21,6 +21,7 @@ from pyroaring import BitMap
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode, encode
 
+from ..disk.derived import is_derived
 from ..disk.section import Section, chunks_of
 from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
@@ -32,7 +33,7 @@ from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .indexes import PinnedIndexes, load_orders, load_segments
+from .indexes import PinnedIndexes, load_segments, load_string_indexes
 from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNBOUNDED_FORMAT, UNINDEXED_FORMAT, UNSPLIT_IDS_FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
@@ -44,10 +45,14 @@ _ROWS_A_STEP: Final = 32
 class Pin:
     """The latest state of a store, captured for a checkpoint. Create it under the writer lock."""
 
-    def __init__(self, store: GraphStore, format: int = FORMAT, budget: Budget | None = None) -> None:
+    def __init__(
+        self, store: GraphStore, format: int = FORMAT, budget: Budget | None = None, is_latest: bool = False
+    ) -> None:
         self.store = store
         self.format = format
         """The format of the checkpoint's manifest, which decides the layout of its sections."""
+        self.is_latest = is_latest and format == FORMAT
+        """Whether to store rows, runs and hashes for mapping; see ``Engine.has_latest_format``."""
         self.snapshot: Snapshot = store.pin()
         self.next_ids = {element: store.table(element).next_id for element in Element}
         is_dense, is_bounded = format <= DENSE_FORMAT, format > UNBOUNDED_FORMAT
@@ -57,7 +62,7 @@ class Pin:
         ]
         self.types = store.live_by_type.pinned()
         self.indexes = dict(store.indexes)
-        self.derived = PinnedIndexes(self.snapshot, _FOLDERS)
+        self.derived = PinnedIndexes(self.snapshot, _FOLDERS, with_runs=self.is_latest)
         self.requests = [] if store.requests is None else store.requests.dump()
         self.adjacency = AdjacencyPin(self.snapshot)
 
@@ -100,15 +105,19 @@ def dump(pin: Pin, room_bytes: Callable[[bool], float] = lambda borrows: inf) ->
     if snapshot.notes:
         yield Section("nodes/notes", {"notes": np.frombuffer(encode(snapshot.notes), np.uint8)}, {})
     searches = {_index_section(index.definition, i): index for i, index in enumerate(pin.indexes.values())}
+    chunks: list[Section] = []  # optional, so they must not take the room of what follows
     for prefix, index in searches.items():
         if is_fulltext(index) and index.unsaved_bytes <= max(0, room_bytes(True)):
-            yield from index.dump(prefix, snapshot.position, with_written=pin.format > TERMS_ONLY_FORMAT)
+            sections = index.dump(prefix, snapshot.position, pin.format > TERMS_ONLY_FORMAT, with_chunks=pin.is_latest)
+            chunks += (section for section in sections if is_derived(section.name))
+            yield from (section for section in sections if not is_derived(section.name))
     for prefix, index in searches.items():  # last, since their graphs are the easiest to do without
         if is_vector(index):
             yield from index.dump(prefix, snapshot.position, room_bytes(False))
     snapshot.check_undo()
     if pin.format > UNINDEXED_FORMAT:
         yield from pin.derived.dump()
+        yield from chunks
 
 
 def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False) -> Iterator[Callable[[], None]]:
@@ -176,7 +185,7 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     for i, type in enumerate(store.types):
         store.live_by_type[type] = types["live"][i]
     load_adjacency(store, sections)
-    load_orders(store, sections, _FOLDERS)
+    load_string_indexes(store, sections, _FOLDERS)
     for i, definition in enumerate(map(definition_from_value, indexes["definitions"])):
         index = store.indexes[definition.name] = store.make_index(definition)
         segments = load_segments(sections, i)

@@ -1,4 +1,7 @@
-"""Derived files: the stored indexes and string orders. A checkpoint is complete without them."""
+"""Derived files: the stored indexes, string orders and hashes, and chunks of full-text rows.
+
+A checkpoint is complete without them.
+"""
 
 from __future__ import annotations
 

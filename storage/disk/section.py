@@ -12,6 +12,7 @@ from numpy.typing import DTypeLike, NDArray
 from memoradb.core.regions import CHUNK_ROWS, allocate
 
 from .data_file import DataFile
+from .loads import LOADS
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +55,14 @@ def unverified(arrays: Mapping[str, NDArray[Any]], name: str) -> NDArray[Any]:
     return arrays.unverified(name) if isinstance(arrays, PlacedArrays) else arrays[name]
 
 
+def consecutive(sections: Mapping[str, Section], prefix: str) -> list[Section]:
+    """Return the sections ``prefix-0``, ``prefix-1`` and so on, up to the first that is missing."""
+    found: list[Section] = []
+    while (section := sections.get(f"{prefix}-{len(found)}")) is not None:
+        found.append(section)
+    return found
+
+
 def chunks_of(rows: int) -> range:
     """Return the chunk numbers of a column with ``rows`` rows."""
     return range(-(-rows // CHUNK_ROWS))
@@ -86,6 +95,7 @@ class ReadLater:
         if read is not None:
             self.__dict__.setdefault(name, read())
             self.__dict__["_later"].pop(name, None)  # the loader would keep its file mapped
+            LOADS.note(getattr(self.__dict__[name], "memory_bytes", 0))
         if name not in self.__dict__:  # without a loader, another reader may have just finished
             raise AttributeError(f"{type(self).__name__} has no attribute {name!r}")
         return self.__dict__[name]

@@ -7,6 +7,7 @@ Start with ``index``, the protocol that every index implements, and ``range_inde
 - ``text_index`` finds substrings by trigrams; ``point_index`` finds points by box or distance.
 - ``rebuilt`` is the base class of these four, and ``removals`` keeps removed entries for older snapshots.
 - ``segments`` are the parts in which checkpoints store them; ``ordered`` and ``trigrams`` have their contents.
+- ``stored_runs`` maps the large runs of a range index from a checkpoint.
 - ``slot_rows`` finds the rows of elements in full-text and vector indexes.
 - ``condition`` defines the predicates that they evaluate, and ``interval`` the one for scans in order.
 - ``upkeep`` maintains indexes while a changeset is applied; ``reclaiming`` lets them free dead entries later.

@@ -13,7 +13,7 @@ from __future__ import annotations
 import bisect
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from msgspec import Struct, field
@@ -29,6 +29,8 @@ from memoradb.core.footprint import array_bytes
 from memoradb.core.semantics import order_key
 from memoradb.core.values import Value
 
+from ..disk.loads import LOADS
+from ..disk.section import Section
 from ..graph.bitmaps import bitmap_of, contained
 from ..merge_policy import VALUES
 from .interval import Cut, Interval
@@ -37,6 +39,9 @@ from .run_keys import NUMBERS, Coding, keys_of
 
 FROZEN_ROWS_MIN: Final = 1_024
 """Minimum elements for a new run. Smaller batches go into the index's dictionary."""
+
+RESORTED_PART: Final = 32
+"""A change of more than one in this many entries compacts the runs, which costs less than a dictionary of them."""
 
 TOGETHER_MIN: Final = 32
 """Minimum number of values for which a vectorised lookup is cheaper than individual ones."""
@@ -72,13 +77,29 @@ class Run:
     def __init__(self, keys: NDArray[Any], slots: NDArray[Any], coding: Coding = NUMBERS) -> None:
         self.coding = coding
         self.types, self.number = coding.types, coding.key
-        self.keys, self.slots = sorted_rows(keys, slots.astype(np.uint32))
+        self._hold(*sorted_rows(keys, slots.astype(np.uint32, copy=False)))
+        self.section: Section | None = None
+        """The checkpoint section that the arrays are mapped from."""
         self.distinct = 1 + int(np.count_nonzero(self.keys[1:] != self.keys[:-1]))
-        self._view: Any = self.keys.data
         self._low, self._high = self._view[0], self._view[-1]
-        self.common = CommonValues(self.slots)
         self._maybe_live = BitMap(range(len(keys)))
         """The places in value order at which no reader has met a tombstone. Later readers skip the others."""
+
+    def _hold(self, keys: NDArray[Any], slots: NDArray[Any]) -> None:
+        self.keys = np.require(keys, requirements="A")
+        self.slots = slots
+        self._view: Any = self.keys.data
+        self.common = CommonValues(slots)
+
+    def dump(self) -> Section:
+        """Return the run's section, which has no name before its first checkpoint."""
+        return self.section or Section("", {"keys": self.keys, "slots": self.slots}, {"rows": len(self)})
+
+    def installed(self, section: Section) -> None:
+        """Continue with the equal arrays of a checkpoint. Any thread may call this."""
+        if section is not self.section:
+            self._hold(section.arrays["keys"], section.arrays["slots"])
+            self.section = section
 
     def __len__(self) -> int:
         return len(self.keys)
@@ -91,7 +112,10 @@ class Run:
 
     def rows(self, value: Value) -> tuple[int, int] | None:
         """Return the start and stop of the rows that have ``value``, whose slots ascend; None if there are none."""
-        key = self.number(value) if type(value) in self.types else None
+        return self.rows_of_key(self.number(value)) if type(value) in self.types else None
+
+    def rows_of_key(self, key: Any) -> tuple[int, int] | None:
+        """Run ``rows`` for the key of a value."""
         if key is None or key < self._low or key > self._high:
             return None
         view = self._view
@@ -246,7 +270,7 @@ class StringRun(Run):
     """A run of strings, stored as codes of one dictionary."""
 
     def __init__(self, keys: NDArray[Any], slots: NDArray[Any], dictionary: Dictionary) -> None:
-        super().__init__(keys, slots, Coding((str,), dictionary.code, dictionary.string))
+        super().__init__(keys, slots, _coding_of(dictionary))
         self.dictionary = dictionary
         self._names: _Names | None = None
 
@@ -280,6 +304,7 @@ class StringRun(Run):
         rows.sort()
         rows &= 0xFFFF_FFFF
         self._names = _Names(self.keys.take(rows).data, self.slots.take(rows))
+        LOADS.note(self.memory_bytes)
 
 
 def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
@@ -289,13 +314,18 @@ def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
     return np.arange(total) + np.repeat(starts - ends + counts, counts)
 
 
-def run_of(slots: IntArray, column: Column) -> Run | None:
-    """Build a run of ``slots``, skipping null and NaN. Return None if empty or unsupported."""
+class Keyed(NamedTuple):
+    """The key of each row of a column, and a mask of the rows that no run takes: null and NaN."""
+
+    keys: NDArray[Any]
+    coding: Coding
+    absent: BoolArray | None
+
+
+def keyed(column: Column) -> Keyed | None:
+    """Return the keys of a column, or None if its values can form no run."""
     if isinstance(column, StringColumn):
-        codes = column.codes
-        if (nulls := column.nulls()) is not None:
-            codes, slots = codes[~nulls], slots[~nulls]
-        return StringRun(codes, slots, column.dictionary) if len(codes) else None
+        return Keyed(column.codes, _coding_of(column.dictionary), column.nulls())
     if (coded := keys_of(column)) is None:
         return None
     keys, coding = coded
@@ -303,10 +333,24 @@ def run_of(slots: IntArray, column: Column) -> Run | None:
     if keys.dtype == np.float64:
         nan = np.isnan(keys)
         absent = nan if absent is None else absent | nan
+    return Keyed(keys, coding, absent)
+
+
+def _coding_of(dictionary: Dictionary) -> Coding:
+    return Coding((str,), dictionary.code, dictionary.string)
+
+
+def run_of(slots: IntArray, column: Column) -> Run | None:
+    """Build a run of ``slots``, skipping null and NaN. Return None if empty or unsupported."""
+    if (found := keyed(column)) is None:
+        return None
+    keys, coding, absent = found
     if absent is not None and absent.any():
         kept = np.flatnonzero(~absent)
         keys, slots = keys.take(kept), slots.take(kept)
-    return Run(keys, slots, coding) if len(keys) else None
+    if not len(keys):
+        return None
+    return StringRun(keys, slots, column.dictionary) if isinstance(column, StringColumn) else Run(keys, slots, coding)
 
 
 class Frozen(Struct, frozen=True):
@@ -348,8 +392,14 @@ class Frozen(Struct, frozen=True):
     def find(self, value: Value) -> list[int]:
         """Return the live slots that have ``value``, ascending."""
         found: list[int] = []
+        number = key = None
         for run in self.runs:
-            if rows := run.rows(value):
+            if type(value) not in run.types:
+                continue
+            if run.number != number:  # finding a string's code takes longer than searching a run
+                number = run.number
+                key = number(value)
+            if rows := run.rows_of_key(key):
                 found += run.slots[rows[0] : rows[1]].tolist()
         if found and self.gone:
             found = [slot for slot in found if slot not in self.gone]

@@ -2,6 +2,7 @@
 
 A segment lists its elements in the order of their values. The values stay in the columns, so a segment holds no text,
 and stays valid when a dictionary is rebuilt. Loading gathers the values in that order, and merges all into one run.
+It leaves out the elements that ``stored_runs`` already has.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 import numpy as np
+from msgspec.structs import replace
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
@@ -40,6 +42,10 @@ class OrderedIndex(RebuiltIndex):
         """Count the elements of a run that was just added."""
         raise NotImplementedError
 
+    def add_stored_runs(self, source: Source) -> BitMap:
+        """Fill an empty index with its stored runs, and return the elements that can join no further run."""
+        return BitMap()
+
     def new_segments(self, source: Source) -> Iterator[Segment]:
         for slots in source.portions(SEGMENT_ROWS_MAX):
             typed, values = source.typed(slots)
@@ -48,11 +54,16 @@ class OrderedIndex(RebuiltIndex):
             yield Segment.of(slots, arrays, len(slots) == SEGMENT_ROWS_MAX)
 
     def add_bulk(self, source: Source) -> Iterator[int]:
-        parts, others = list[NDArray[Any]](), source.pending.copy()
-        for segment, arrays in self.read_segments(source):
-            parts.append(slots := segment.rows(arrays)["slots"])
-            others -= segment.members if len(slots) == len(segment.members) else bitmap_of(slots)
-        members = source.pending - others
+        segments = self.read_segments(source)
+        outdated = self.add_stored_runs(source)
+        wanted = source.pending - outdated
+        parts, others = list[NDArray[Any]](), wanted.copy()
+        for whole, arrays in segments:
+            segment = replace(whole, members=whole.members & wanted)
+            if segment.members:
+                parts.append(slots := segment.rows(arrays)["slots"])
+                others -= segment.members if len(slots) == len(segment.members) else bitmap_of(slots)
+        members = wanted - others
         if len(others) >= SEGMENT_ROWS_MIN:  # fewer are not worth a merge
             parts.append(slots_of(others))
             members |= others

@@ -35,22 +35,20 @@ from ..properties.blocks import BLOCK_ROWS_MIN
 from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
 from .entries import Entries
-from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, StringRun, run_of
+from .frozen import FROZEN_ROWS_MIN, RESORTED_PART, TOGETHER_MIN, Frozen, Run, StringRun, run_of
 from .interval import Interval, earliest
 from .ordered import SLOT_BYTES, OrderedIndex
 from .postings import Held, Postings, listed, pairs_of
 from .rebuilt import REMOVAL_BYTES
 from .reclaiming import Reclaiming
 from .segments import Source
+from .stored_runs import STORED_RUN_ROWS_MIN, loaded_runs
 
 GROUP_ROWS_MIN = 64
 """Minimum rows for which an insertion groups equal values first and handles each value once."""
 
 GONE_MIN = 1_024
 """Tombstones from which a commit compacts the runs. Fewer slow no read down, and are left to ``reclaim``."""
-
-RESORTED_PART = 32
-"""A change of more than one in this many entries compacts the runs, which costs less than a dictionary of them."""
 
 _UNIQUE_KINDS = frozenset((int, str, *KINDS))
 """Types that have no special cases such as NaN or 1 = 1.0."""
@@ -170,6 +168,16 @@ class RangeIndex(OrderedIndex):
             return None
         self._frozen = frozen
         return run.slots
+
+    def add_stored_runs(self, source: Source) -> BitMap:
+        self._frozen, members = loaded_runs(self.segments.runs, source)
+        self.note_members(members)
+        source.pending -= members
+        return self._frozen.gone
+
+    def large_runs(self) -> list[Run]:
+        """Return the runs that a checkpoint stores. Writer only."""
+        return [run for run in self._frozen.runs if len(run) >= STORED_RUN_ROWS_MIN]
 
     def note_members(self, slots: BitMap) -> None:
         self._members |= slots

@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..disk.derived import verified
+from ..disk.loads import LOADS
 from ..disk.section import Section
 from ..graph.bitmaps import bitmap_of
 from ..merge_policy import ENTRIES
@@ -105,6 +106,7 @@ class RebuiltIndex:
                 if len(slots):
                     self.add(slots, values, 0)
                 self._fill, self.is_settled = None, True
+                LOADS.note(self.memory_bytes)
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         """Add elements that are not in the index yet."""
@@ -225,7 +227,7 @@ class RebuiltIndex:
         """Return the intact segments of the pending elements, and forget all others."""
         current = self.segments.current()
         found = self.verified_segments(current.among(source.pending))
-        self.segments = Segments(tuple(segment for segment, _ in found), current.changed)
+        self.segments = Segments(tuple(segment for segment, _ in found), current.changed, current.runs)
         return found
 
     @staticmethod
@@ -235,4 +237,5 @@ class RebuiltIndex:
 
     def installed(self, parts: Sequence[Segment]) -> None:
         """Adopt the segments of a new checkpoint. Writer only."""
-        self.segments = Segments(tuple(parts), self.segments.changed)
+        runs = () if self.is_settled else self.segments.runs
+        self.segments = Segments(tuple(parts), self.segments.changed, runs)

@@ -82,12 +82,15 @@ class Segments(Struct, frozen=True):
     parts: tuple[Segment, ...] = ()
     changed: BitMap = field(default_factory=BitMap)
     """Elements that have changed, but are still listed as members. The writer adds to them in place."""
+    runs: tuple[Section, ...] = ()
+    """The ``stored_runs`` of a range index that is not loaded yet."""
 
     def current(self) -> Segments:
         """Return the segments without the changed members."""
         if not self.changed:
             return self
-        return Segments(tuple(replace(part, members=part.members - self.changed) for part in self.parts))
+        parts = tuple(replace(part, members=part.members - self.changed) for part in self.parts)
+        return Segments(parts, runs=self.runs)
 
     def lacking(self, elements: int) -> int:
         """Return how many of an index's ``elements`` are in no segment that has a file."""

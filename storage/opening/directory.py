@@ -52,7 +52,7 @@ HELD_BACK_FORMAT: Final = 6
 FORMATS_READ: Final = (1, 2, 3, 4, 5, 6, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3. Format 3 adds salted, replaced and
 encrypted payloads. Formats 4 to 6 add manifests of the same number. Format 7 changes no file, but allows the
-properties and notes that wait for ``Engine.has_latest_format``."""
+properties, notes and derived files that wait for ``Engine.has_latest_format``."""
 MEMBER_FORMAT: Final = 102
 """The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log. What a
 member may write depends on the format that its cluster has finalized."""

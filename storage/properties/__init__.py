@@ -6,5 +6,6 @@ defines their physical representations and ``dictionary`` their string encoding.
 ``overwrites`` keeps a column's old values, and ``undo`` decides when to drop them. Untyped values are written to
 checkpoints by ``list_writer``, as ``extents`` of ``pieces``, and read back lazily by ``pieced``. ``vector_heap`` holds
 vectors and lists of floats. ``chunks`` writes typed values, and ``budget`` limits how much one checkpoint copies.
-``string_order`` sorts the strings of a dictionary. Large updates are ``blocks``, and their old values ``old_blocks``.
+``string_order`` sorts the strings of a dictionary, and ``string_hashes`` finds their codes.
+Large updates are ``blocks``, and their old values ``old_blocks``.
 """

@@ -1,14 +1,14 @@
 """Dictionary encoding for string properties. A string's code never changes once assigned.
 
 Large checkpointed dictionaries stay in their files and decode strings on demand. Reverse lookups search sorted CRC-32
-hashes and then compare the string, which costs 8 bytes per string instead of about 100 for a dict.
+hashes and then compare the string, which costs 8 bytes of a file per string instead of about 100 for a dict.
 """
 
 from __future__ import annotations
 
 import sys
 import zlib
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import chain, compress, pairwise, repeat
 from operator import ne
@@ -23,12 +23,14 @@ from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.encoded_strings import ENCODED_MIN, EncodedStrings
-from memoradb.core.footprint import ENTRY_BYTES
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.locks import SectionLock
 from memoradb.core.pieces import HUGE, timed_slices, utf8
 
+from ..disk.loads import LOADS
 from ..disk.section import Section
 from .pieces import BOUNDED, BULK_BYTES, FILE_BYTES, cuts
+from .string_hashes import BUCKET_SHIFT, Run, StringHashes, bucket_starts
 from .string_order import StringOrder
 
 PART: Final = 1 << 13
@@ -58,6 +60,9 @@ COPIED_MIN: Final = PART // 4
 WHOLE_MAX: Final = 1 << 10
 """Maximum number of strings for which a dictionary is decoded eagerly on load."""
 
+_CODES: Final = 1 << 32
+"""The number of possible codes in an entry of ``string_hashes``."""
+
 
 def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
     """Encode strings as arrays of offsets, UTF-8 bytes and hashes."""
@@ -77,7 +82,7 @@ def _encoded(section: Section) -> EncodedStrings:
     return EncodedStrings.at(section.arrays["offsets"], section.arrays["text"])
 
 
-def _starts(parts: Sequence[Section], count: int) -> list[int]:
+def part_starts(parts: Sequence[Section], count: int) -> list[int]:
     """Return the first code of each part, and then ``count``. A part records it if an earlier one is short."""
     return [*(part.metadata.get("first", number * PART) for number, part in enumerate(parts)), count]
 
@@ -189,16 +194,16 @@ class PackedStrings(Sequence[str]):
         for part, start, stop in stretches(codes, self._starts, ENCODED_MIN):
             yield start, _encoded(self._parts[part]).take(as_index(codes[start:stop], self._starts[part]))
 
-    def hashes(self) -> NDArray[np.uint32]:
-        """Return the hashes of the file-backed strings."""
-        return np.concatenate([part.arrays["hashes"] for part in self._parts])
+    def runs(self, hashes: StringHashes) -> list[Run]:
+        """Return the sorted hashes of the file-backed strings."""
+        return hashes.runs(self._parts, self._starts)
 
 
 class _Unread(PackedStrings):
     """A small dictionary that is not decoded yet. Its first reads go directly to the files."""
 
     def __init__(self, parts: Sequence[Section], count: int) -> None:
-        super().__init__(parts, _starts(parts, count), [])  # the last part need not be full
+        super().__init__(parts, part_starts(parts, count), [])  # the last part need not be full
         self.asked = 0
         self.decoded: list[str] = []
         """The first strings. They are decoded in steps, so that no single read pays for all."""
@@ -214,42 +219,52 @@ class _Unread(PackedStrings):
 class _Lookup:
     """Maps strings to codes, using a dict for in-memory strings and sorted hashes for file-backed ones."""
 
-    def __init__(self, strings: Sequence[str]) -> None:
+    def __init__(self, strings: Sequence[str], hashes: StringHashes) -> None:
         self.codes: dict[str, int]
         self._strings = strings
+        self._runs: list[Run] = []
         if isinstance(strings, PackedStrings):
-            hashes = strings.hashes()
-            order = np.argsort(hashes)
-            self._hashes, self._order = hashes.take(order), order.astype(np.int32)
+            self._runs = strings.runs(hashes)
             self.codes = {s: i for i, s in enumerate(strings.fresh, strings.packed)}
         else:
-            self._hashes, self._order = np.zeros(0, np.uint32), np.zeros(0, np.int32)
             self.codes = dict(zip(strings, range(len(strings)), strict=True))
+        self._buckets = list(map(bucket_starts, self._runs))
+        self._views = [(run.data, starts.data) for run, starts in zip(self._runs, self._buckets, strict=True)]
+
+    @property
+    def memory_bytes(self) -> int:
+        return ENTRY_BYTES * len(self.codes) + array_bytes(*self._runs, *self._buckets)
 
     def find(self, string: str) -> int:
         found = self.codes.get(string)
         if found is not None:
             return found
-        if len(self._hashes):
-            hashed = np.uint32(zlib.crc32(string.encode("utf-8", "surrogatepass")))
-            place = int(self._hashes.searchsorted(hashed))
-            while place < len(self._hashes) and self._hashes[place] == hashed:
-                code = int(self._order[place])
-                if self._strings[code] == string:
-                    return code
-                place += 1
+        if self._views:
+            least = zlib.crc32(string.encode("utf-8", "surrogatepass")) << 32
+            bucket = least >> BUCKET_SHIFT
+            for view, starts in self._views:
+                place = bisect_left(view, least, starts[bucket], starts[bucket + 1])
+                while place < len(view) and (code := view[place] - least) < _CODES:
+                    if self._strings[code] == string:
+                        return code
+                    place += 1
         return -1
 
     def find_packed(self, strings: list[str]) -> dict[str, int]:
         """Return the codes of those ``strings`` that are file-backed."""
-        if not len(self._hashes):
+        if not self._runs:
             return {}
-        hashed = np.array([zlib.crc32(s.encode("utf-8", "surrogatepass")) for s in strings], np.uint32)
-        order, places = hashed.argsort(), np.empty(len(hashed), np.int64)
-        places[order] = self._hashes.searchsorted(hashed.take(order))  # ascending searches stay in the cache
-        likely = self._hashes.take(places, mode="clip") == hashed
+        least = np.array([zlib.crc32(s.encode("utf-8", "surrogatepass")) for s in strings], np.uint64) << 32
+        order = least.argsort()
+        least = least.take(order)  # ascending searches stay in the cache
+        guesses = np.full(len(strings), -1)
+        for run in self._runs:
+            beyond = run.take(run.searchsorted(least), mode="clip") - least
+            is_hit = beyond < _CODES
+            guesses[order.compress(is_hit)] = beyond.compress(is_hit)
+        likely = guesses >= 0
         asked = list(compress(strings, likely.tolist()))
-        codes = self._order.take(places.compress(likely)).tolist()
+        codes = guesses.compress(likely).tolist()
         assert isinstance(self._strings, PackedStrings)
         held = self._strings.decode(codes)
         found = dict(zip(asked, codes, strict=True))
@@ -281,6 +296,7 @@ class StringDictionary:
         self._lookup: _Lookup | None = None
         self._building = SectionLock()
         self.order = StringOrder()
+        self.hashes = StringHashes()
         self._copies: dict[int, EncodedStrings] = {}
         """Parts of the in-memory strings that were searched as bytes, by their first code."""
         self._parts: Sequence[Section] = ()
@@ -297,7 +313,8 @@ class StringDictionary:
                 found = self._lookup
                 if found is None:
                     self._read()
-                    found = self._lookup = _Lookup(self._strings)
+                    found = self._lookup = _Lookup(self._strings, self.hashes)
+                    LOADS.note(found.memory_bytes)
         return found
 
     def __len__(self) -> int:
@@ -309,7 +326,9 @@ class StringDictionary:
         if isinstance(strings, _Unread):
             known = len(strings.decoded)
             strings.decode_until(min(stop, len(strings)))
-            self.string_bytes += _bytes_of(strings.decoded[known:])
+            size = _bytes_of(strings.decoded[known:])
+            self.string_bytes += size
+            LOADS.note(size)
             if stop >= len(strings):
                 self._strings = strings.decoded
 
@@ -342,7 +361,12 @@ class StringDictionary:
 
     def code(self, string: str) -> int:
         strings = self._strings
-        if self._lookup is None and isinstance(strings, PackedStrings) and len(strings.searched) < SEARCHES_MAX:
+        if (
+            self._lookup is None
+            and isinstance(strings, PackedStrings)
+            and len(strings.searched) < SEARCHES_MAX
+            and not self.hashes.stored
+        ):
             if string not in strings.searched:
                 strings.searched[string] = strings.search(string)
             return strings.searched[string]
@@ -504,7 +528,7 @@ class StringDictionary:
 
     def _keep(self, sections: Sequence[Section], count: int) -> bool:
         """Remember the full parts of a checkpoint, and return whether they are large enough to be read from there."""
-        starts, full = _starts(sections, count), len(sections)
+        starts, full = part_starts(sections, count), len(sections)
         if full and count - starts[-2] < PART and _file_bytes(sections[-1]) < FILE_BYTES:
             full -= 1
         self._parts, self._starts, self.file_bytes = sections[:full], starts[: full + 1], _file_bytes(*sections)
@@ -515,7 +539,15 @@ class StringDictionary:
         is_large, strings = self._keep(sections, count), self._strings
         if not is_large or (isinstance(strings, PackedStrings) and strings.packed == self._starts[-1]):
             return
-        self._strings = PackedStrings(self._parts, self._starts, list(strings[self._starts[-1] :]))
+        self._read_from_parts()
+
+    def reopen(self) -> None:
+        """Let the next lookup search the runs that ``hashes`` has now. Writer only."""
+        if type(self._strings) is PackedStrings:
+            self._read_from_parts()
+
+    def _read_from_parts(self) -> None:
+        self._strings = PackedStrings(self._parts, self._starts, list(self._strings[self._starts[-1] :]))
         self.string_bytes = _bytes_of(self._strings)
         self._lookup, self._copies = None, {}
 
@@ -523,7 +555,7 @@ class StringDictionary:
     def memory_bytes(self) -> int:
         """Memory used by the in-memory strings and the lookup structures."""
         lookup = self._lookup
-        hashes = 0 if lookup is None else ENTRY_BYTES * len(lookup.codes) + 8 * (len(self) - len(lookup.codes))
+        hashes = 0 if lookup is None else lookup.memory_bytes
         copies = sum(len(copy.text) + 16 * len(copy) for copy in list(self._copies.values()))
         return self.string_bytes + hashes + copies + self.order.ranks.nbytes
 

@@ -26,9 +26,11 @@ from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.zones import ZoneDictionary
 
+from ..disk.loads import LOADS
 from ..disk.section import Section, assembled, chunk_slice, place
 from .dictionary import LookedUp, StringDictionary
 from .pieces import decoded
+from .string_hashes import StringHashes
 from .string_order import StringOrder
 
 
@@ -123,7 +125,9 @@ def parts_of(name: str, sections: Sequence[Section]) -> list[Section]:
     return [section for section in sections if section.name.startswith(f"{name}-")]
 
 
-def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Section], order: StringOrder) -> State:
+def read_state(
+    head: Section, chunks: Sequence[Section], sections: Sequence[Section], order: StringOrder, hashes: StringHashes
+) -> State:
     """Load the state of a column that is not a list from its checkpoint ``sections``."""
     form, length = Form(head.metadata["form"]), head.metadata["length"]
     if form is Form.EMPTY:
@@ -147,6 +151,8 @@ def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Sect
     dictionary = StringDictionary.load(strings, head.metadata["strings"]) if form is Form.STRING else None
     if dictionary is not None:
         dictionary.order = order
+        dictionary.hashes = hashes
+        LOADS.note(dictionary.memory_bytes)
     kind = TEMPORAL_KINDS.get(form)
     parts = () if kind is None else DTYPES[kind][1:]
     rest = tuple(assembled(chunks, f"data_{i}", length, dtype) for i, dtype in enumerate(parts, 1))

@@ -19,6 +19,7 @@ from memoradb.core.encoded_strings import EncodedStrings
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
 
 from ..disk.derived import verified
+from ..disk.loads import LOADS
 from ..disk.section import Section
 
 if TYPE_CHECKING:
@@ -50,6 +51,7 @@ class StringOrder:
             places = [_places(dictionary, codes, dictionary.decode(part)) for part in slices(new.tolist(), ITEMS)]
             codes = np.insert(codes, np.concatenate(places), new)
         self.ranks, self.spent = inverse(codes), 0
+        LOADS.note(self.ranks.nbytes)
 
     def work(self, count: int) -> int:
         """Estimate the work of extending the order to ``count`` strings, in strings sorted."""

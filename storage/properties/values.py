@@ -50,6 +50,7 @@ from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 
+from ..disk.loads import LOADS
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
 from ..graph.bitmaps import bitmap_of
 from .budget import Budget
@@ -82,6 +83,7 @@ from .pieces import (
     are_null,
     encoded,
 )
+from .string_hashes import StringHashes
 from .string_order import StringOrder
 from .vector_heap import HeapPin, VectorHeap
 
@@ -180,6 +182,7 @@ class Values(ReadLater):
         self.needs_packing = False
         """Whether the column is a list from a checkpoint that was written before vectors were packed."""
         self._unread_order = StringOrder()
+        self._unread_hashes = StringHashes()
         self.state = EMPTY
 
     @property
@@ -187,6 +190,20 @@ class Values(ReadLater):
         """The order of the dictionary, which this does not load."""
         dictionary = self.__dict__.get("state", EMPTY).dictionary
         return self._unread_order if dictionary is None else dictionary.order
+
+    @property
+    def string_hashes(self) -> StringHashes:
+        """The stored hashes of the dictionary, which this does not load."""
+        dictionary = self.__dict__.get("state", EMPTY).dictionary
+        return self._unread_hashes if dictionary is None else dictionary.hashes
+
+    def hashes_installed(self, sections: Sequence[Section]) -> None:
+        """Adopt the runs of hashes that were just written. Writer only."""
+        hashes = self.string_hashes
+        has_changed = [section.file for section in sections] != [section.file for section in hashes.stored]
+        hashes.stored = sections
+        if has_changed and (dictionary := self.__dict__.get("state", EMPTY).dictionary) is not None:
+            dictionary.reopen()
 
     @property
     def form(self) -> Form:
@@ -505,6 +522,7 @@ class Values(ReadLater):
             if data is not state.data:
                 self._mapped = set()
             self.state = replace(state, data=data, present=present, rest=rest, writable=True)
+            LOADS.note(sum(array[:used].nbytes for array in (data, present, *rest)))  # copies of what was mapped
         elif not state.writable:
             self.state = replace(state, writable=True)
 
@@ -726,7 +744,9 @@ class Values(ReadLater):
             names = head.metadata.get("types")
             self._list_classes = names and frozenset(kind for kind, name in TYPE_NAMES.items() if name in names)
         else:
-            self.read_later(state=partial(read_state, head, chunks, self._files, self._unread_order))
+            self.read_later(
+                state=partial(read_state, head, chunks, self._files, self._unread_order, self._unread_hashes)
+            )
         self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
         if len(self._files) < len(sections):
             self.vectors = VectorHeap()

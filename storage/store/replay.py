@@ -254,7 +254,9 @@ class _Follow:
                 index.segments.changed.update(bitmap_of(slots))
                 continue
             if isinstance(index, RebuiltIndex) and not keep_undo:
-                segments = Segments(index.segments.parts, index.segments.changed | bitmap_of(slots))
+                segments = Segments(
+                    index.segments.parts, index.segments.changed | bitmap_of(slots), index.segments.runs
+                )
                 store.refill_later(index.definition, segments)
                 continue
             index.settle()

@@ -3,6 +3,7 @@
     text/index-2                the head: the dead rows, the groups, and which of the following sections there are
     text/index-2-5              a segment of terms, with its rows' columns
     text/index-2-written-0-3    a segment of the first stream of written words
+    nodes/index-rows-2-0        the first chunk of the rows' columns, which is derived; see ``rows``
 
 Until rows are dropped, segments are numbered in their order, and have the row numbers that they were written with.
 The head then only counts them. Otherwise it lists their names under other keys, and each segment begins where the one
@@ -18,7 +19,7 @@ from typing import Any
 import numpy as np
 from msgspec import Struct
 
-from ..disk.section import Section
+from ..disk.section import Section, consecutive
 from ..merge_policy import ENTRIES
 from .segment import Numbers
 from .stream import first_rows
@@ -31,10 +32,17 @@ class Dump(Struct, frozen=True):
     terms: list[Section]
     written: list[list[Section]]
     """The sections of each stream of written words. There is no stream if the checkpoint lacks these words."""
+    chunks: list[Section]
+    """The first chunks of the rows, if any."""
 
     @staticmethod
     def of(
-        prefix: str, arrays: Mapping[str, Numbers], origin: str, terms: list[Section], written: list[list[Section]]
+        prefix: str,
+        arrays: Mapping[str, Numbers],
+        origin: str,
+        terms: list[Section],
+        written: list[list[Section]],
+        chunks: list[Section],
     ) -> Dump:
         """Describe segments in a head that has these ``arrays``. ``origin`` identifies the analyzer."""
         names = [[section.name for section in stream] for stream in (terms, *written)]
@@ -43,7 +51,7 @@ class Dump(Struct, frozen=True):
             metadata["written"] = list(map(len, written))
         if names != _counted_names(prefix, metadata) or _has_moved(terms) or _has_moved([*chain(*written)]):
             metadata = {"analyzer": origin, "streams": names}
-        return Dump(Section(prefix, arrays, metadata), terms, written)
+        return Dump(Section(prefix, arrays, metadata), terms, written, chunks)
 
     @staticmethod
     def among(sections: Mapping[str, Section], prefix: str) -> Dump | None:
@@ -56,7 +64,7 @@ class Dump(Struct, frozen=True):
         elif not all(map(sections.__contains__, chain(*names))):
             return None  # an earlier release has copied the head without the segments
         terms, *written = ([sections[name] for name in stream] for stream in names)
-        return Dump(head, terms, written)
+        return Dump(head, terms, written, consecutive(sections, chunks_prefix(prefix)))
 
     @property
     def origin(self) -> str | None:
@@ -73,7 +81,16 @@ class Dump(Struct, frozen=True):
 
     def sections(self) -> list[Section]:
         """Return all sections."""
-        return [*self.terms, *chain(*self.written), self.head]
+        return [*self.terms, *chain(*self.written), self.head, *self.chunks]
+
+
+def chunks_prefix(prefix: str) -> str:
+    """Return how the names of an index's chunks begin, given the name of its head.
+
+    >>> chunks_prefix("text/index-2")
+    'nodes/index-rows-2'
+    """
+    return f"nodes/index-rows-{prefix.rpartition('-')[2]}"
 
 
 def _counted_names(prefix: str, metadata: Mapping[str, Any]) -> list[list[str]]:

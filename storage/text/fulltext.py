@@ -19,6 +19,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 
 from ..changeset import Changeset
+from ..disk.loads import LOADS
 from ..disk.section import Section
 from ..index.entries import Entries
 from ..index.rebuilt import Fill, RunBuild, differences
@@ -175,6 +176,8 @@ class FulltextIndex:
         if pending is not None and self._is_current(pending) and pending.has_wasteful_segment():
             self.settle()
         table, budget = self._cached.table, reclaiming.budget
+        with reclaiming.lock:
+            table.forget_births(reclaiming.oldest)
         old = table.at(reclaiming.oldest)
         if not table.written.is_complete(old):  # a backfill relies on the numbers of the rows
             is_wasteful = ENTRIES.is_wasteful(table.count - len(old.dead), len(old.dead))
@@ -244,7 +247,9 @@ class FulltextIndex:
 
     # --- checkpoints
 
-    def dump(self, prefix: str, position: int | None = None, with_written: bool = True) -> list[Section]:
+    def dump(
+        self, prefix: str, position: int | None = None, with_written: bool = True, with_chunks: bool = False
+    ) -> list[Section]:
         """Return the index at ``position`` (default: latest). Unchanged segments keep their files."""
         pending, self._dumped = self._pending, None
         if pending is None and self._fill is not None:
@@ -254,7 +259,7 @@ class FulltextIndex:
         self.settle()
         table = self._dumped = self._cached.table
         return table.dump(
-            prefix, LATEST if position is None else position, self._settings.origin, with_written
+            prefix, LATEST if position is None else position, self._settings.origin, with_written, with_chunks
         ).sections()
 
     def installed(self, sections: Mapping[str, Section], prefix: str) -> None:
@@ -301,5 +306,6 @@ class FulltextIndex:
             else:
                 return
             self._cached, self._fill, self._pending = Cached(table), None, None
+        LOADS.note(table.memory_bytes)
         if not is_current:
             self.on_rebuilt()

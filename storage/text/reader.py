@@ -17,6 +17,7 @@ from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.pieces import ITEMS, paced, paced_sorted
 
+from ..disk.loads import LOADS
 from ..graph.bitmaps import bitmap_of, contained, mask_of
 from ..view import TextHits, TextQuery, TextTerm
 from .ceilings import CHANGED_MAX, Ceilings
@@ -103,6 +104,7 @@ class TextReader:
             settings = self.settings
             found = Corpus(self.version, groups, settings.weights, settings.saturation, settings.has_passages, shown)
             corpora[key] = found
+            LOADS.note(found.memory_bytes)
         return found
 
     def links(self) -> Links | None:

@@ -17,11 +17,13 @@ from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.values import Value
 
+from ..disk.loads import LOADS
 from ..index.slot_rows import SlotRows
 from .dictionaries import Groups, Vocabulary
-from .dump import Dump
+from .dump import Dump, chunks_prefix
+from .rows import STORED_ROWS, Rows
 from .segment import Numbers, Segment
-from .stream import Rewrite, Stream, decoded, encoded, renumbered
+from .stream import Rewrite, Stream, decoded, encoded, first_rows, renumbered
 from .written import WrittenWords
 
 LATEST: Final = 1 << 62
@@ -57,6 +59,7 @@ class Version:
         self.segments = tuple(segment for segment in table.terms.segments if segment.first < count)
         self.terms = Stream(self.fields, self.vocabulary, self.segments)
         self.columns = {name: column[:count] for name, column in table.columns.items()}
+        self.chunks = table.rows.chunks
         self.slots: IntArray = self.columns["slot"]
         self.lengths = [self.columns[f"length-{field}"] for field in range(self.fields)]
         self.born, self.dead = table.born[:count], table.dead[:deaths]
@@ -76,8 +79,10 @@ class Version:
 
     def rows_by_slot(self) -> SlotRows:
         """Return the same as ``last_rows``, in memory that follows the live rows."""
-        found, rows = SlotRows(), np.flatnonzero(self.alive())
-        found.put(self.slots.take(rows), rows)
+        found, alive = SlotRows(), self.alive()
+        for first in range(0, self.count, STORED_ROWS):  # all at once would need 50 bytes for each row
+            rows = first + np.flatnonzero(alive[first : first + STORED_ROWS])
+            found.put(self.slots.take(rows), rows)
         return found
 
     def unused_groups(self) -> int:
@@ -102,17 +107,28 @@ class Table:
         self.fields = fields
         self.terms, self.written, self.groups = Stream(fields), WrittenWords(fields), Groups()
         names = (*_COLUMNS, *(f"length-{field}" for field in range(fields)))
-        self.columns: dict[str, Numbers] = {n: np.zeros(0, np.int64 if n == "slot" else np.int32) for n in names}
+        self.rows = Rows({name: np.zeros(0, np.int64 if name == "slot" else np.int32) for name in names})
+        self._births = Rows({"born": np.zeros(0, np.int64)})
         self.count = self.deaths = 0
-        self.born = self.dead = self._died = np.zeros(0, np.int64)
+        self.dead = self._died = np.zeros(0, np.int64)
         self._last: SlotRows | None = None
         """The writer's ``rows_by_slot``, built on the first removal."""
         self._shares_dictionaries = False
 
     @property
+    def columns(self) -> dict[str, Numbers]:
+        """The columns of the rows, with room for more."""
+        return self.rows.columns
+
+    @property
+    def born(self) -> IntArray:
+        """The log position at which each row was added. It may be 0 for a row that every reader sees."""
+        return self._births.columns["born"]
+
+    @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        rows = array_bytes(*(column[: self.count] for column in (self.born, *self.columns.values())))
+        rows = self.rows.memory_bytes(self.count) + self._births.memory_bytes(self.count)
         parts = (self.terms, self.written, self.groups, self._last)
         return rows + array_bytes(self.dead, self._died) + sum(part.memory_bytes for part in parts if part is not None)
 
@@ -193,9 +209,8 @@ class Table:
     def _publish(self, columns: Iterable[Sequence[int] | Numbers], born: list[int] | Numbers) -> None:
         """Append the columns of new rows, which the streams already have."""
         first, stop = self.count, self.count + len(born)
-        for (name, column), values in zip(self.columns.items(), columns, strict=True):
-            self.columns[name] = _appended(column, first, values)
-        self.born = _appended(self.born, first, born)
+        self.rows.append(first, columns, len(born))
+        self._births.append(first, [born], len(born))
         if self._last is not None:
             self._last.put(self.columns["slot"][first:stop], np.arange(first, stop))
         self.count = stop
@@ -216,7 +231,12 @@ class Table:
     def _last_rows(self) -> SlotRows:
         if self._last is None:
             self._last = self.at(LATEST).rows_by_slot()
+            LOADS.note(self._last.memory_bytes)
         return self._last
+
+    def forget_births(self, oldest: int) -> None:
+        """Free the positions of the rows that the reader at ``oldest`` sees. Writer only."""
+        self._births.clear(self.extent(oldest)[0], self.count)
 
     def _end(self, rows: Sequence[int] | Numbers, position: int) -> None:
         self.dead = _appended(self.dead, self.deaths, rows)
@@ -228,8 +248,9 @@ class Table:
         copy, kept = Table(self.fields), np.flatnonzero(~is_dropped)
         copy.terms, copy.groups = self.terms.without(is_dropped, rewrite), self.groups
         copy.written = self.written.without(is_dropped, rewrite)
-        copy.columns = {name: column.take(kept) for name, column in self.columns.items()}
-        copy.born, copy.count = self.born.take(kept), len(kept)
+        copy.rows = self.rows.taken(kept)
+        copy._births = self._births.taken(kept)
+        copy.count = len(kept)
         copy.take_deaths(self, kept)
         return copy
 
@@ -275,18 +296,19 @@ class Table:
         table.terms = Stream(version.fields, version.vocabulary, version.terms.below(version.count))
         table.written = version.written.forked(version)
         table.groups, table._shares_dictionaries = version.groups, True
-        table.columns = dict(version.columns)  # they have no spare room, so appending copies them
-        table._begin(version.dead)
+        table.rows = Rows(version.columns, version.chunks[: version.count // STORED_ROWS])
+        table._begin(version.count, version.dead)
         return table
 
-    def _begin(self, dead: IntArray) -> None:
+    def _begin(self, count: int, dead: IntArray) -> None:
         self.dead = dead
-        self.count, self.deaths = len(self.columns["slot"]), len(dead)
-        self.born, self._died = np.zeros(self.count, np.int64), np.zeros(self.deaths, np.int64)
+        self.count, self.deaths = count, len(dead)
+        self._births = Rows.of_zeros("born", count)
+        self._died = np.zeros(self.deaths, np.int64)
 
     # --- checkpoints
 
-    def dump(self, prefix: str, position: int, origin: str, with_written: bool) -> Dump:
+    def dump(self, prefix: str, position: int, origin: str, with_written: bool, with_chunks: bool = False) -> Dump:
         """Return the state at ``position`` as sections. Those of the terms also have their rows' columns."""
         version = self.at(position)
 
@@ -301,10 +323,12 @@ class Table:
                 written.append(list(stream.dump(f"{prefix}-written-{number}", version.count, lambda _: {})))
         groups = self.groups.values[: version.columns["group"].max(initial=-1) + 1]
         arrays = {"dead": version.dead, "groups": encoded(list(map(list, groups)))}
-        return Dump.of(prefix, arrays, origin, terms, written)
+        chunks = list(self.rows.dump(chunks_prefix(prefix), version.count)) if with_chunks else []
+        return Dump.of(prefix, arrays, origin, terms, written, chunks)
 
     def installed(self, dump: Dump) -> None:
-        """Map the segments that are unchanged since ``dump`` from their files. Writer only."""
+        """Map the rows and the segments that are unchanged since ``dump`` from their files. Writer only."""
+        self.rows.installed(dump.chunks, self.count)
         self.terms.installed(dump.terms, 0)
         self.written.installed(dump.written)
 
@@ -312,9 +336,9 @@ class Table:
         """Fill an empty table with the output of ``dump``."""
         self.terms = Stream.loaded(self.fields, dump.terms, 0)
         self.groups = Groups(decoded(dump.head.arrays["groups"]))
-        for name, column in self.columns.items():
-            self.columns[name] = np.concatenate([column[:0], *(part.arrays[name] for part in dump.terms)])
-        self._begin(dump.head.arrays["dead"])
+        starts = first_rows(dump.terms)
+        self.rows.load(dump.chunks, [part.arrays for part in dump.terms], starts)
+        self._begin(starts[-1], dump.head.arrays["dead"])
         if dump.written:
             self.written.load(dump.written)
         else:

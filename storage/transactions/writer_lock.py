@@ -118,6 +118,18 @@ class WriterLock:
                 self.release()
 
     @contextmanager
+    def keeping_offer(self) -> Generator[None]:
+        """Renew the calling thread's offer, if it has one, after a block that withdraws it."""
+        me = get_ident()
+        offer = self._offer.get(me)
+        try:
+            yield
+        finally:
+            if offer is not None and self._owner == me:
+                self._owner = None
+                self._offer[me] = offer
+
+    @contextmanager
     def released(self) -> Generator[None]:
         """Release the lock for a block, however often the calling thread holds it. An offered lock is given up."""
         self.surrender()

@@ -161,6 +161,7 @@ def test_a_store_that_refuses_writes_takes_them_again_after_a_deletion(kind, has
         fill(db, kind, range(COUNT))
         if has_files:
             db.storage.checkpointer.stop()  # it would move the data into files
+            db.storage.memory.checkpoint_now = lambda: None
         db.storage.memory.drop_caches()
         db.storage.memory.reclaim_now()
         db.storage.memory.measure(db.storage.store)
