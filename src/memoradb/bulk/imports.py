@@ -17,9 +17,8 @@ if TYPE_CHECKING:
 
     from .file_groups import FileGroups
     from .graph_import import Imported
-    from .links import Links
+    from .import_options import ImportOptions
     from .loader import BulkLoader
-    from .plan import Settings
     from .rows import Source
     from .running import Run
     from .tables import TableParts
@@ -331,7 +330,7 @@ class Imports:
             guess_links: also make the links that the data shows clearly, and leave a prefix that all files share out of
                 the labels.
             index: create an index for each key.
-            dry_run: read and count everything, but load nothing. The last ``notes`` are the plan.
+            dry_run: read and count everything, but load nothing. The first ``notes`` are the plan.
             save_plan: a new file in which to save the plan for ``import_plan``, instead of loading it.
             delimiter: the field separator.
             quote: the quote character, or None to disable quoting.
@@ -363,80 +362,40 @@ class Imports:
             LimitError: a record exceeds 64 MiB.
         """
         self._check_import()
-        from dataclasses import replace
+        from dataclasses import asdict, replace
 
         from .csv import CsvGroup, CsvSource
         from .csv_options import CsvOptions
         from .file_groups import file_groups
         from .frames import is_frame
+        from .import_options import ImportOptions
         from .kuzu_schema import is_export
         from .plan import Settings
-        from .running import Run
         from .table_sets import groups_in
         from .workbooks import split_workbook
 
+        given = ImportOptions.among(locals())
         options = CsvOptions(
             delimiter=delimiter,
             quote=quote,
-            array_delimiter=array_delimiter,
             multiline=multiline_fields,
             encoding=encoding,
-            id_type=id_type,
-            id_property=id_property,
-            guess_types=guess_types,
-            trim=trim,
             skip_lines=skip_lines,
-            nulls=_texts(null),
-            dates=dates,
-            vectors=_texts(vectors),
+            **asdict(given.values()),
         )
         nodes, relationships = (list(side) if isinstance(side, Iterator) else side for side in (nodes, relationships))
-        given = [item for side in (nodes, relationships) for _, group in file_groups(side, True) for item in group]
-        if given and all(map(is_frame, given)):
-            done = self.import_tables(
-                directory,
-                nodes=nodes,
-                relationships=relationships,
-                key=key,
-                source=source,
-                target=target,
-                foreign_keys=foreign_keys,
-                guess_links=guess_links,
-                index=index,
-                dry_run=dry_run,
-                save_plan=save_plan,
-                array_delimiter=array_delimiter,
-                guess_types=guess_types,
-                trim=trim,
-                null=null,
-                dates=dates,
-                vectors=vectors,
-                id_type=id_type,
-                id_property=id_property,
-                match=match,
-                bad_rows=bad_rows,
-                bad_tolerance=bad_tolerance,
-                resume=resume,
-                progress=progress,
-            )
+        items = [item for side in (nodes, relationships) for _, group in file_groups(side, True) for item in group]
+        if items and all(map(is_frame, items)):
+            done = self._import_tables(directory, nodes, relationships, given)
             unused = options.notes_without_text("a data frame is no CSV text")
-            return replace(done, notes=(*unused, *done.notes))
-        run = Run(
-            bad_rows=bad_rows,
-            bad_tolerance=bad_tolerance,
-            resume=resume,
-            progress=progress,
-            dry_run=dry_run,
-            save_plan=save_plan,
-            match=match,
-        )
-        notes, settings = run.notes, Settings.of("csv", options, match, encoding)
-        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
+            return replace(done, notes=(*done.notes, *unused))
+        run = given.run()
+        notes = run.notes
+        links = given.links(Settings.of("csv", options, match, encoding))
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 notes += options.notes_without_text(_KUZU)
-                export = _kuzu_export(os.fspath(directory), options, links, notes)
-                return self._import(export, options, run, has_plan=False)
+                return self._import_kuzu(os.fspath(directory), given, options, run)
             nodes, relationships, undecided = groups_in(directory, ("csv",), nodes, relationships, notes)
             links = replace(links, undecided=tuple(undecided))
         options.check()
@@ -496,45 +455,36 @@ class Imports:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
+        from .import_options import ImportOptions
+
+        return self._import_tables(directory, nodes, relationships, ImportOptions.among(locals()))
+
+    def _import_tables(
+        self,
+        directory: PathLike | Sequence[PathLike] | None,
+        nodes: FileGroups,
+        relationships: FileGroups,
+        given: ImportOptions,
+    ) -> Imported:
         from dataclasses import replace
 
         from .file_groups import file_groups
         from .kuzu_schema import is_export
         from .plan import Settings
-        from .running import Run
         from .table_sets import groups_in
         from .table_source import TableGroup, TableSource
-        from .value_options import ValueOptions
         from .wording import no_effect
 
-        run = Run(
-            bad_rows=bad_rows,
-            bad_tolerance=bad_tolerance,
-            resume=resume,
-            progress=progress,
-            dry_run=dry_run,
-            save_plan=save_plan,
-            match=match,
-        )
+        run = given.run()
         notes = run.notes
-        if not array_delimiter:
+        if not given.array_delimiter:
             notes.append(no_effect("--array-delimiter", "it is empty"))
-        options = ValueOptions(
-            array_delimiter=array_delimiter or ";",
-            id_type=id_type,
-            id_property=id_property,
-            guess_types=guess_types,
-            trim=trim,
-            nulls=_texts(null),
-            dates=dates,
-            vectors=_texts(vectors),
-        )
-        settings = Settings.of("parquet", options, match)
-        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
+            given = replace(given, array_delimiter=";")
+        options = given.values()
+        links = given.links(Settings.of("parquet", options, given.match))
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
-                export = _kuzu_export(os.fspath(directory), options, links, notes)
-                return self._import(export, options, run, has_plan=False)
+                return self._import_kuzu(os.fspath(directory), given, options, run)
             nodes, relationships, undecided = groups_in(directory, ("parquet", "arrow"), nodes, relationships, notes)
             links = replace(links, undecided=tuple(undecided))
         tables = TableSource(
@@ -589,35 +539,17 @@ class Imports:
         """
         self._check_import()
         from .file_groups import file_groups, paths_of
+        from .import_options import ImportOptions, texts
         from .jsonl import JsonLines
         from .plan import Settings
-        from .running import Run
-        from .value_options import ValueOptions
 
-        options = ValueOptions(
-            id_type=id_type,
-            id_property=id_property,
-            guess_types=guess_types,
-            trim=trim,
-            nulls=_texts(null),
-            dates=dates,
-            vectors=_texts(vectors),
-        )
-        labels = () if label is None else _texts(label)
-        run = Run(
-            bad_rows=bad_rows,
-            bad_tolerance=bad_tolerance,
-            resume=resume,
-            progress=progress,
-            dry_run=dry_run,
-            save_plan=save_plan,
-            match=match,
-        )
-        settings = Settings.of("jsonl", options, match, encoding)
-        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
+        given = ImportOptions.among(locals())
+        options = given.values()
+        labels = () if label is None else texts(label)
+        links = given.links(Settings.of("jsonl", options, match, encoding))
         paths = [] if path is None and (nodes or relationships) else paths_of(path)
         files = JsonLines(paths, labels, options, encoding, file_groups(nodes), file_groups(relationships), links)
-        return self._import(files, options, run)
+        return self._import(files, options, given.run())
 
     @_for_python
     @_committing
@@ -650,21 +582,11 @@ class Imports:
         self._check_import()
         from .file_groups import paths_of
         from .graphml import GraphmlFiles
-        from .running import Run
-        from .value_options import ValueOptions
+        from .import_options import ImportOptions
 
-        options = ValueOptions(
-            id_type=id_type,
-            id_property=id_property,
-            guess_types=guess_types,
-            trim=trim,
-            nulls=_texts(null),
-            dates=dates,
-            vectors=_texts(vectors),
-        )
-        source = GraphmlFiles(paths_of(path), options, encoding)
-        run = Run(bad_rows=bad_rows, bad_tolerance=bad_tolerance, resume=resume, progress=progress, dry_run=dry_run)
-        return self._import(source, options, run)
+        given = ImportOptions.among(locals())
+        options = given.values()
+        return self._import(GraphmlFiles(paths_of(path), options, encoding), options, given.run())
 
     @_for_python
     @_committing
@@ -688,19 +610,28 @@ class Imports:
             TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
-        from .plan_file import load
-        from .running import Run, source_of
+        from dataclasses import replace
 
+        from .import_options import ImportOptions
+        from .plan_file import load
+        from .running import source_of
+
+        given = ImportOptions.among(locals())
         plan = load(os.fspath(path))
-        run = Run(
-            bad_rows=bad_rows,
-            bad_tolerance=bad_tolerance,
-            resume=resume,
-            progress=progress,
-            dry_run=dry_run,
-            match=plan.settings.match,
-        )
+        run = replace(given, match=plan.settings.match).run()
         return self._import(*source_of(plan), run)
+
+    def _import_kuzu(self, directory: str, given: ImportOptions, options: ValueOptions, run: Run) -> Imported:
+        """Load an export of Kuzu, and note the options that its schema overrules."""
+        from .kuzu import kuzu_source
+        from .wording import no_effect
+
+        run.notes.extend(given.notes_without_links(_KUZU))
+        if given.index:
+            run.notes.append(no_effect("--index", _KUZU))
+        if given.array_delimiter != ";":
+            run.notes.append(no_effect("--array-delimiter", _KUZU))
+        return self._import(kuzu_source(directory, options), options, run, has_plan=False)
 
     def _import(self, source: Source, options: ValueOptions, run: Run, has_plan: bool = True) -> Imported:
         from memoradb.storage.opening.directory import refuse_inside
@@ -715,45 +646,3 @@ class Imports:
         if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
             self._upgrade_memories()
         return done
-
-
-def _links(run: Run, settings: Settings, given: Sequence[Texts], guesses: bool, index: bool) -> Links:
-    """Return the arguments that decide the plan. ``given`` are ``key``, ``source``, ``target`` and ``foreign_keys``."""
-    from .links import Links
-
-    keys, sources, targets, foreign_keys = map(_texts, given)
-    return Links(
-        keys,
-        sources,
-        targets,
-        foreign_keys,
-        _texts(list(settings.match)),
-        guesses=guesses,
-        index=index,
-        is_reviewed=run.is_dry,
-        settings=settings,
-    )
-
-
-def _kuzu_export(directory: str, options: ValueOptions, links: Links, notes: list[str]) -> Source:
-    """Return the source for an export of Kuzu, and note the options that its schema overrules."""
-    from .kuzu import kuzu_source
-    from .wording import no_effect
-
-    overruled = {
-        "--key": links.keys,
-        "--from": links.sources,
-        "--to": links.targets,
-        "--foreign-key": links.foreign_keys,
-        "--guess-links": links.guesses,
-        "--index": links.index,
-        "--array-delimiter": options.array_delimiter != ";",
-    }
-    notes += (no_effect(name, _KUZU) for name, given in overruled.items() if given)
-    return kuzu_source(directory, options)
-
-
-def _texts(given: Texts) -> tuple[str, ...]:
-    if isinstance(given, Sequence) and all(isinstance(item, str) for item in given):
-        return (given,) if isinstance(given, str) else tuple(given)
-    raise ConfigurationError(f"Expected a string or a list of strings, not {given!r}.")

@@ -1,0 +1,111 @@
+"""The arguments that the imports of whole graphs share, and what each part of an import takes from them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, fields
+from typing import Any
+
+from memoradb.core.errors import ConfigurationError
+
+from .graph_import import Report
+from .header import ARRAY_DELIMITER
+from .links import Links
+from .plan import Settings
+from .running import Run
+from .value_options import ValueOptions
+from .wording import no_effect
+
+
+@dataclass(frozen=True, kw_only=True)
+class ImportOptions:
+    """The keyword arguments of an import that do not depend on its format. ``Database.import_csv`` describes them."""
+
+    # The plan
+    key: str | Sequence[str] = ()
+    source: str | Sequence[str] = ()
+    target: str | Sequence[str] = ()
+    foreign_keys: str | Sequence[str] = ()
+    guess_links: bool = False
+    index: bool = False
+    match: Mapping[str, tuple[str, str] | str] | None = None
+    # The values
+    array_delimiter: str = ARRAY_DELIMITER
+    guess_types: bool | None = None
+    trim: bool | None = None
+    null: str | Sequence[str] = ()
+    dates: str | None = None
+    vectors: str | Sequence[str] = ()
+    id_type: str | None = None
+    id_property: str | None = None
+    # The run
+    dry_run: bool = False
+    save_plan: str | os.PathLike[str] | None = None
+    bad_rows: str | os.PathLike[str] | None = None
+    bad_tolerance: int = 0
+    resume: bool | None = None
+    progress: Report = None
+
+    @staticmethod
+    def among(arguments: Mapping[str, Any]) -> ImportOptions:
+        """Pick the options from the arguments of an import method. Those that it lacks keep their defaults."""
+        names = [field.name for field in fields(ImportOptions)]
+        return ImportOptions(**{name: arguments[name] for name in names if name in arguments})
+
+    def values(self) -> ValueOptions:
+        """Return the options that concern values."""
+        return ValueOptions(
+            array_delimiter=self.array_delimiter,
+            id_type=self.id_type,
+            id_property=self.id_property,
+            guess_types=self.guess_types,
+            trim=self.trim,
+            nulls=texts(self.null),
+            dates=self.dates,
+            vectors=texts(self.vectors),
+        )
+
+    def run(self) -> Run:
+        """Return the options that concern the run, with an empty list of notes."""
+        return Run(
+            bad_rows=self.bad_rows,
+            bad_tolerance=self.bad_tolerance,
+            resume=self.resume,
+            progress=self.progress,
+            dry_run=self.dry_run,
+            save_plan=self.save_plan,
+            match=self.match,
+        )
+
+    def links(self, settings: Settings) -> Links:
+        """Return the options that decide the plan."""
+        return Links(
+            texts(self.key),
+            texts(self.source),
+            texts(self.target),
+            texts(self.foreign_keys),
+            texts(list(settings.match)),
+            guesses=self.guess_links,
+            index=self.index,
+            is_reviewed=self.run().is_dry,
+            settings=settings,
+        )
+
+    def notes_without_links(self, reason: str) -> list[str]:
+        """Return a note for each given option about keys and links, for a source that declares its own."""
+        given = {
+            "--key": texts(self.key),
+            "--from": texts(self.source),
+            "--to": texts(self.target),
+            "--foreign-key": texts(self.foreign_keys),
+            "--guess-links": self.guess_links,
+        }
+        return [no_effect(name, reason) for name, value in given.items() if value]
+
+
+def texts(given: str | Sequence[str]) -> tuple[str, ...]:
+    """Return an argument that is one string or several as a tuple, or raise ``ConfigurationError``."""
+    if isinstance(given, Sequence) and all(isinstance(item, str) for item in given):
+        return (given,) if isinstance(given, str) else tuple(given)
+    raise ConfigurationError(f"Expected a string or a list of strings, not {given!r}.")
