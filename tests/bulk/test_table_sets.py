@@ -34,7 +34,7 @@ def test_a_folder_has_its_files_and_its_folders_of_parts_as_tables(db, place):
     shutil.make_archive("in", "zip", "in")
     notes = db.import_csv(place).notes
     assert labels(db) == {"People": 1, "Sales": 2}
-    assert f"{place}: left out README.md, about.json, empty.csv, {Path('old/people.csv')};" in notes[0]
+    assert f"{place}: left out README.md, about.json, empty.csv, {Path('old/people.csv')};" in "\n".join(notes)
 
 
 def test_a_folder_of_parts_is_one_table(db):
@@ -74,7 +74,7 @@ def test_groups_overrule_what_is_recognised(db):
 
 def test_the_tables_of_a_json_object_keep_their_values(db):
     put({"shop.json": {"version": 3} | SHOP})
-    assert "left out beside the tables: `version`" in db.import_jsonl("shop.json").notes[0]
+    assert "left out beside the tables: `version`" in "\n".join(db.import_jsonl("shop.json").notes)
     found = db.execute("MATCH (a:People)-[r:KNOWS]->(b) RETURN properties(a), properties(r), properties(b)").rows
     assert found == [(SHOP["people"][0], {"on": "2020"}, SHOP["people"][1])]
 
@@ -90,7 +90,7 @@ def test_a_path_names_a_table_of_a_json_object(db):
 
 def test_a_record_with_arrays_stays_one_node(db):
     put({"ana.json": {"name": "Ana"} | SHOP})
-    assert '"ana.json/people"' in db.import_jsonl("ana.json").notes[0] and labels(db) == {"Ana": 1}
+    assert '"ana.json/people"' in "\n".join(db.import_jsonl("ana.json").notes) and labels(db) == {"Ana": 1}
 
 
 def test_objects_with_members_of_their_own_keep_them_all(db, monkeypatch):
