@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Iterable, Iterator
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
 from typing import Any, Final, TypeVar
 
@@ -12,6 +13,7 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.printable import printable
+from memoradb.core.semantics import order_key
 from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.display.captions import caption, caption_keys
@@ -29,6 +31,9 @@ CELL_CHARACTERS: Final = 4_000
 TABLE_CHARACTERS: Final = 1_000_000
 """What the console shows of a result. An export has all of it."""
 
+PROPERTY_COLUMNS_MAX: Final = 200
+"""The most properties of one column of elements that the console can show as columns."""
+
 NODES_MAX: Final = 1_000
 RELATIONSHIPS_MAX: Final = 3_000
 """What the console draws of a result."""
@@ -45,21 +50,72 @@ _Element = TypeVar("_Element", bound=Node | Relationship)
 
 def shown(result: StatementResult) -> dict[str, Any]:
     """Return the first rows as text, the graph that the result contains, and the summary."""
-    rows: list[list[str | None]] = []
-    room, numeric = TABLE_CHARACTERS, set(range(len(result.columns)))
-    for row in islice(result.rows(), ROWS_MAX):
-        check_cancelled()
-        values = [_clipped(value, iter(range(_CELL_ITEMS))) for value in row]
-        numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
-        rows.append([None if value is None else truncated(cell(value), CELL_CHARACTERS) for value in values])
-        if (room := room - sum(map(len, filter(None, rows[-1])))) < 0:
-            break
+    first_rows = list(islice(result.rows(), ROWS_MAX))
+    table = _table(result.columns, first_rows)
     return {
-        "columns": [{"name": name, "numeric": i in numeric} for i, name in enumerate(result.columns)],
-        "rows": rows,
-        "graph": _graph(result, len(rows)),
+        **table,
+        "by_property": _by_property(result.columns, first_rows[: len(table["rows"])]),
+        "graph": _graph(result, len(table["rows"])),
         "summary": summary_value(result),
     }
+
+
+def _table(names: Sequence[str], rows: Iterable[Sequence[Value]]) -> dict[str, Any]:
+    """Return as many rows as fit, as text. Each column has the rank of each row, by which the page sorts them."""
+    kept: list[list[Value]] = []
+    texts: list[list[str | None]] = []
+    room = TABLE_CHARACTERS
+    for row in rows:
+        check_cancelled()
+        kept.append([_clipped(value, iter(range(_CELL_ITEMS))) for value in row])
+        texts.append([None if value is None else truncated(cell(value), CELL_CHARACTERS) for value in kept[-1]])
+        room -= sum(map(len, filter(None, texts[-1])))
+        if room < 0:
+            break
+    columns = []
+    for number, name in enumerate(names):
+        values = [row[number] for row in kept]
+        is_numeric = all(value is None or type(value) in (int, float) for value in values)
+        columns.append({"name": name, "numeric": is_numeric, "ranks": _ranks(values, [row[number] for row in texts])})
+    return {"columns": columns, "rows": texts}
+
+
+def _ranks(values: list[Value], texts: list[str | None]) -> list[int]:
+    """Number the values in the order of ORDER BY. Lists, maps and elements come first, in the order of their texts."""
+    check_cancelled()
+    keys = [
+        (-1, text) if isinstance(value, (list, dict, Node, Relationship, Path)) else order_key(value)
+        for value, text in zip(values, texts, strict=True)
+    ]
+    ordered = sorted(keys)
+    return [bisect_left(ordered, key) for key in keys]
+
+
+def _by_property(names: Sequence[str], rows: Sequence[Sequence[Value]]) -> dict[str, Any] | None:
+    """Return the table with a column for each property of a column of elements; None if it has no such column."""
+    columns: list[tuple[str, list[Value]]] = []
+    has_elements = False
+    for number, name in enumerate(names):
+        values = [row[number] for row in rows]
+        keys = _property_keys(values)
+        if not keys:
+            columns.append((name, values))
+            continue
+        has_elements = True
+        maps = [{} if value is None else value.properties for value in values]
+        columns += [(f"{name}.{key}", [properties.get(key) for properties in maps]) for key in keys]
+    if not has_elements:
+        return None
+    return _table([name for name, _ in columns], zip(*(values for _, values in columns), strict=True))
+
+
+def _property_keys(values: list[Value]) -> list[str]:
+    """Return the keys of a column of nodes or relationships, or none for other values and for too many keys."""
+    elements = [value for value in values if value is not None]
+    if not all(isinstance(element, (Node, Relationship)) for element in elements):
+        return []
+    keys = list(dict.fromkeys(key for element in elements for key in element.properties))
+    return keys if len(keys) <= PROPERTY_COLUMNS_MAX else []
 
 
 def _graph(result: StatementResult, table_rows: int) -> dict[str, Any]:

@@ -2,11 +2,12 @@
 
 import csv
 import json
+from itertools import pairwise
 
 import pytest
 from playwright.sync_api import expect
 
-from tests.window.console import button, editor, run
+from tests.window.console import button, centre, editor, run
 
 PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
 
@@ -265,3 +266,54 @@ def test_a_graph_comes_from_more_rows_than_the_table_and_its_search_is_bounded(d
     assert len(paths["rows"]) == 1000
     assert [edge["properties"] for edge in paths["graph"]["edges"]] == [[["i", str(i)]] for i in range(1, 1201)]
     assert [(one["graph"]["rows"], one["graph"]["is_clipped"]) for one in (paths, lists)] == [(1200, False), (1, True)]
+
+
+def test_nodes_become_columns_whose_headings_sort_and_the_address_holds_the_query(db, window, axe) -> None:
+    db.execute("UNWIND [[9, 'b'], [10, '<i>'], [null, 'a']] AS row CREATE (:Item {size: row[0], name: row[1]})")
+    page = window("console")
+    run(page, "MATCH (n:Item) RETURN n")
+    button(page, "Table").click()
+    page.get_by_label("Properties as columns").check()
+    rows = page.locator("tbody tr")
+    for texts in (["9", "10", "null"], ["null", "10", "9"]):
+        button(page, "n.size").click()
+        expect(rows).to_contain_text(texts)
+    button(page, "n.name").click()
+    expect(rows).to_contain_text(["<i>", "a", "b"])
+    axe(page)
+    assert "query=MATCH" in page.url
+    editor(page).fill("RETURN 1")
+    page.wait_for_url(lambda url: "query=" not in url)
+
+
+def test_values_are_ranked_as_order_by_sorts_them(ask) -> None:
+    values = "[10, 9007199254740993, 9007199254740992, 9.5, null, 'a', date('2020-01-02'), [1], 10.0]"
+    (column,) = ask("run", f"UNWIND {values} AS v RETURN v").json()["results"][0]["columns"]
+    assert column["ranks"] == [4, 7, 6, 3, 8, 2, 1, 0, 4]
+
+
+def test_a_chart_names_all_its_groups_and_labels_months_evenly(window) -> None:
+    page = window("console")
+    run(page, "UNWIND [2003, 2004] AS year UNWIND ['Cars', 'Ships'] AS line RETURN year, line, size(line) AS units")
+    button(page, "Chart").click()
+    expect(page.get_by_role("figure")).to_contain_text("units by year and line")
+    expect(page.get_by_role("figure").get_by_role("listitem").last).to_contain_text("2004, Ships")
+    run(page, "UNWIND range(0, 28) AS i RETURN date('2003-01-01') + duration({months: i}) AS month, i")
+    expect(page.get_by_role("figure")).to_have_count(0)
+    button(page, "Chart").click()
+    expect(page.locator(".axis.along span").nth(2)).to_be_visible()
+    months = [12 * int(text[:4]) + int(text[5:7]) for text in page.locator(".axis.along span").all_inner_texts()]
+    assert len({later - earlier for earlier, later in pairwise(months)}) == 1
+
+
+def test_the_panel_of_an_expanded_hub_covers_no_node_and_shows_its_counts(db, window) -> None:
+    db.execute("CREATE (h:Hub {name: 'hub'}) FOREACH (i IN range(1, 40) | CREATE (h)-[:HAS_A_VERY_LONG_TYPE_NAME]->())")
+    page = window("console")
+    run(page, "MATCH (h:Hub) RETURN h")
+    button(page, "Graph").click()
+    button(page, "hub").click()
+    button(page, "Show more").click()
+    expect(page.locator(".node")).to_have_count(26)
+    panel = page.get_by_role("group", name="Chosen node")
+    assert max(centre(node)[0] for node in page.locator(".node").all()) < panel.bounding_box()["x"]
+    assert panel.locator(".kinds").evaluate("list => list.scrollWidth <= list.clientWidth")

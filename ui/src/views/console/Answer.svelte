@@ -11,13 +11,15 @@
 
   let { result, parameters }: { result: Result; parameters: string } = $props();
 
-  const { text, columns, rows, summary } = $derived(result);
+  const { text, rows, summary } = $derived(result);
   const changes = $derived(
     Object.entries(summary.counters).map(([name, n]) => `${name.replaceAll('_', ' ')}: ${figure(n)}`),
   );
   const canExport = $derived(summary.query_type === 'r' && rows.length > 0);
   let tab = $derived(summary.plan_tree ? 'Plan' : isGraph(result) ? 'Graph' : 'Table');
   let exporting = $state(false);
+  let isByProperty = $state(false);
+  const table = $derived((isByProperty && result.by_property) || result);
 
   async function save(format: string) {
     exporting = true;
@@ -51,10 +53,14 @@
 {:else if tab === 'Chart'}
   <Chart {result} />
 {:else if rows.length}
-  <Table label="Rows" {columns} {rows} />
-  {#if rows.length < summary.rows}
+  {#if result.by_property}
+    <label><input type="checkbox" bind:checked={isByProperty} /> Properties as columns</label>
+  {/if}
+  {#key table}<Table label="Rows" columns={table.columns} rows={table.rows} />{/key}
+  {#if table.rows.length < summary.rows}
     <small>
-      The table holds the first {count(rows.length, 'row')}. {#if canExport}An export has all.{/if}
+      The table holds the first {count(table.rows.length, 'row')}. A heading sorts only these.
+      {#if canExport}An export has all.{/if}
     </small>
   {/if}
 {:else if !changes.length}
@@ -65,6 +71,12 @@
   .tabs {
     flex-wrap: wrap;
     padding: 4px 0;
+  }
+  label {
+    display: flex;
+    align-items: center;
+    gap: 4px;
+    font-size: 13px;
   }
   .tabs small {
     margin-right: 8px;

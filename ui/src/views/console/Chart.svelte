@@ -1,7 +1,7 @@
 <!-- @component A column of numbers against the first column: a line over time, or else bars. Both start at zero. -->
 <script lang="ts">
   import { count } from '../../lib/words';
-  import { BARS_MAX, measures, positions, spaced, ticks } from './chart';
+  import { BARS_MAX, measures, names, positions, spaced, ticks } from './chart';
   import type { Result } from './requests';
 
   let { result }: { result: Result } = $props();
@@ -15,11 +15,12 @@
   let column = $derived(choices[0]);
 
   const places = $derived(positions(result));
+  const naming = $derived(places ? [0] : names(result));
   const points = $derived(
     result.rows
       .slice(0, places ? undefined : BARS_MAX)
       .map((row, i) => ({
-        name: row[0] ?? 'null',
+        name: naming.map((c) => row[c] ?? 'null').join(', '),
         text: row[column],
         value: Number(row[column] ?? NaN),
         at: places?.[i] ?? i,
@@ -30,7 +31,9 @@
   const low = $derived(Math.min(0, ...drawn.map(({ value }) => value)));
   const high = $derived(Math.max(0, ...drawn.map(({ value }) => value)));
   const [first, last] = $derived([points[0], points.at(-1)!]);
-  const title = $derived(`${result.columns[column].name} by ${result.columns[0].name}`);
+  const title = $derived(
+    `${result.columns[column].name} by ${naming.map((c) => result.columns[c].name).join(' and ')}`,
+  );
 
   /** The width of the line in pixels. */
   let width = $state(0);

@@ -15,6 +15,8 @@
   import { isGraph, run, schema, type Problem, type Query, type Result } from './requests';
 
   const CHECK_AFTER_MS = 600;
+  /** Longer links are cut by mail and chat programs. */
+  const ADDRESS_CHARACTERS_MAX = 2000;
   const CANCELLED = 'Cancelled. What was already committed stays.';
   /** The neighbours are for hubs that do not link to each other. The first limit bounds the work. */
   const OVERVIEW = `// The 45 best-connected of the first 100,000 nodes, each with a neighbour
@@ -52,10 +54,14 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
 
   $effect(() => {
     const { query: text, parameters = '' } = route.params;
-    if (!text) return;
+    untrack(() => text && !isSame({ text, parameters }, query) && open({ text, parameters }));
+  });
+  // The address holds a query until it is edited, so that a reload then shows the draft.
+  $effect(() => {
+    const typed = query;
     untrack(() => {
-      open({ text, parameters });
-      go('console', '', {}, true); // so that a reload shows the draft
+      const { query: text, parameters = '' } = route.params;
+      if (text && !isSame({ text, parameters }, typed)) go('console', '', {}, true);
     });
   });
 
@@ -99,6 +105,9 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
     const asked = query;
     const { signal } = (running = new AbortController());
     history.add(asked);
+    if (text !== OVERVIEW && text.length + parameters.length <= ADDRESS_CHARACTERS_MAX) {
+      go('console', '', { query: text, parameters }, true);
+    }
     editor?.closeCompletion();
     try {
       answer = { ...asked, ...(await run(asked, signal)) };

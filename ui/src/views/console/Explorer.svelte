@@ -22,6 +22,8 @@
   let connectionFailure = $state('');
   /** What the panel shows. */
   let chosen = $state.raw<{ node?: string; edge?: string; settings?: boolean }>({});
+  /** New nodes may land anywhere, so the panel then gets a place of its own until it closes. */
+  let hasExpanded = $state(false);
   let failure = $state('');
   let colourBy = $state('');
   let sizeBy = $state('');
@@ -65,8 +67,15 @@
     attempt(drawn.countRelationships(id));
   }
 
-  const expand = (id: string) => attempt(drawn.expand(id));
-  const clear = () => (chosen = {});
+  function expand(...wanted: Parameters<Exploration['expand']>) {
+    hasExpanded = true;
+    attempt(drawn.expand(...wanted));
+  }
+
+  function clear() {
+    chosen = {};
+    hasExpanded = false;
+  }
 </script>
 
 {#snippet properties(element: { properties: string[][]; texts: Texts; columns?: Record<string, string> })}
@@ -100,7 +109,7 @@
       To see others, use <code>WHERE</code> or <code>SKIP</code>.
     </p>
   {/if}
-  <Frame label={panel} {title} onclose={clear}>
+  <Frame label={panel} {title} isBeside={hasExpanded} onclose={clear}>
     {#snippet picture(fullScreen)}
       <!-- Placed nodes do not move, so they are placed only once their connections are known. -->
       <Graph
@@ -158,11 +167,7 @@
           {#each kinds as kind}
             {const drawnOfKind = $derived(drawn.edgesOfKind(node.id, kind).length)}
             <li>
-              <button
-                class="quiet"
-                disabled={drawnOfKind >= kind.total}
-                onclick={() => attempt(drawn.expand(node.id, kind))}
-              >
+              <button class="quiet" disabled={drawnOfKind >= kind.total} onclick={() => expand(node.id, kind)}>
                 <bdi>{shorten(kind.type)}</bdi>, {kind.isOutgoing ? 'outgoing' : 'incoming'}: {figure(drawnOfKind)} of
                 {figure(kind.total)}
               </button>
@@ -204,7 +209,9 @@
     font-size: 13px;
   }
   .kinds button {
+    height: auto;
     text-align: start;
+    white-space: normal;
   }
   dd.text {
     font: 14px/1.4 var(--serif);

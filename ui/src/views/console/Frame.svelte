@@ -8,12 +8,14 @@
     /** The panel's name for screen readers. Without it, the panel is closed. */
     label?: string;
     title?: string;
+    /** Whether the picture leaves room for the panel, instead of lying under it. */
+    isBeside?: boolean;
     onclose: () => void;
     picture: Snippet<[fullScreenButton: Snippet]>;
     /** The panel's content. */
     children: Snippet;
   }
-  let { label, title = '', onclose, picture, children }: Props = $props();
+  let { label, title = '', isBeside = false, onclose, picture, children }: Props = $props();
 
   /** The panel's width with its margins. */
   const PANEL_PIXELS = 310;
@@ -92,7 +94,7 @@
 
 <div class="home">
   <div
-    class={{ frame: true, full: isFull }}
+    class={{ frame: true, full: isFull, beside: isBeside && label }}
     onkeydowncapture={press}
     onkeyupcapture={avoidFound}
     bind:this={frame}
@@ -103,7 +105,13 @@
     <span class="hidden" aria-live="polite">{label ?? ''}</span>
     {#if label}
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
-      <div class={{ panel: true, left: isPanelLeft }} role="group" aria-label={label} tabindex="0" bind:this={panel}>
+      <div
+        class={{ panel: true, left: isPanelLeft && !isBeside }}
+        role="group"
+        aria-label={label}
+        tabindex="0"
+        bind:this={panel}
+      >
         <div class="head">
           <b dir="auto">{shorten(title, 80)}</b>
           <button class="quiet only" aria-label="Close" onclick={close}><Icon name="close" /></button>
@@ -180,6 +188,11 @@
     }
     :where(dd) {
       font: 12px/1.5 var(--mono);
+    }
+  }
+  @container (width >= 640px) {
+    .beside {
+      padding-right: 296px;
     }
   }
   @container (width < 640px) {

@@ -1,13 +1,29 @@
-<!-- @component Rows of text, a page at a time. -->
+<!-- @component Rows of text, a page at a time. A heading sorts them up, then down, and then not. -->
 <script lang="ts">
-  import type { Result } from './requests';
+  import type { Rows } from './requests';
 
-  let { columns, rows, label }: Pick<Result, 'columns' | 'rows'> & { label: string } = $props();
+  let { columns, rows, label }: Rows & { label: string } = $props();
 
   const PAGE = 50;
   const FOLDED_CHARACTERS = 240;
   let start = $state(0);
   let unfolded = $state<Record<string, boolean>>({});
+  let sorting = $state<{ column: number; direction: 'ascending' | 'descending' }>();
+
+  /** The numbers of the rows, in the order in which they are shown. */
+  const order = $derived.by(() => {
+    const numbers = [...rows.keys()];
+    const ranks = sorting && columns[sorting.column].ranks;
+    const sign = sorting?.direction === 'descending' ? -1 : 1;
+    return ranks ? numbers.sort((a, b) => sign * (ranks[a] - ranks[b])) : numbers;
+  });
+
+  function sortBy(column: number) {
+    if (sorting?.column !== column) sorting = { column, direction: 'ascending' };
+    else if (sorting.direction === 'ascending') sorting = { column, direction: 'descending' };
+    else sorting = undefined;
+    start = 0;
+  }
 </script>
 
 {#key start}
@@ -16,14 +32,18 @@
     <table>
       <thead>
         <tr>
-          {#each columns as { name, numeric }}<th scope="col" class={{ numeric }}>{name}</th>{/each}
+          {#each columns as { name, numeric, ranks }, c}
+            <th scope="col" class={{ numeric }} aria-sort={sorting?.column === c ? sorting.direction : undefined}>
+              {#if ranks && rows.length > 1}<button onclick={() => sortBy(c)}>{name}</button>{:else}{name}{/if}
+            </th>
+          {/each}
         </tr>
       </thead>
       <tbody>
-        {#each rows.slice(start, start + PAGE) as row, r}
+        {#each order.slice(start, start + PAGE) as r}
           <tr>
-            {#each row as text, c}
-              {const key = $derived(`${start + r} ${c}`)}
+            {#each rows[r] as text, c}
+              {const key = $derived(`${r} ${c}`)}
               <td class={{ numeric: columns[c].numeric }}>
                 {#if text === null}
                   <i>null</i>
@@ -76,6 +96,20 @@
     font-size: 12px;
     font-weight: 600;
     white-space: nowrap;
+  }
+  th button {
+    min-height: 24px;
+    padding: 0;
+    border: 0;
+    background: none;
+    color: inherit;
+    font: inherit;
+  }
+  [aria-sort='ascending'] button::after {
+    content: ' ↑' / '';
+  }
+  [aria-sort='descending'] button::after {
+    content: ' ↓' / '';
   }
   td div {
     font: 13px/1.5 var(--mono);

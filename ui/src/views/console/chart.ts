@@ -3,6 +3,8 @@
 import type { Result } from './requests';
 
 export const BARS_MAX = 50;
+/** Steps count as even up to the ratio of the longest month to the shortest, with room for a change of the clocks. */
+const EVEN_RATIO_MAX = 1.12;
 
 /** Return the positions of the columns that can be drawn against the first. */
 export function measures({ columns, rows, graph }: Result): number[] {
@@ -10,6 +12,9 @@ export function measures({ columns, rows, graph }: Result): number[] {
   const hasNumber = (i: number) => rows.some((row) => Number.isFinite(Number(row[i] ?? NaN)));
   return columns.flatMap(({ numeric }, i) => (i && numeric && hasNumber(i) ? [i] : []));
 }
+
+/** Return the positions of the columns that name a row: the first, and all others that hold no numbers. */
+export const names = ({ columns }: Result) => columns.flatMap(({ numeric }, i) => (i && numeric ? [] : [i]));
 
 /** Return each row's place along a line, if the first column holds dates or numbers in order. */
 export function positions({ columns, rows }: Result): number[] | undefined {
@@ -34,6 +39,12 @@ export function ticks(low: number, high: number): number[] {
 export function spaced<Point extends { at: number }>(points: Point[], most: number): Point[] {
   const last = points.at(-1)!;
   const gap = (last.at - points[0].at) / most;
+  const steps = points.slice(1).map(({ at }, i) => at - points[i].at);
+  const shortest = Math.min(...steps);
+  if (Math.max(...steps) <= EVEN_RATIO_MAX * shortest) {
+    const stride = Math.ceil(gap / shortest);
+    return points.filter((_, i) => i % stride === 0);
+  }
   const chosen = [points[0]];
   for (const point of points) if (point.at - chosen.at(-1)!.at >= gap && last.at - point.at >= gap) chosen.push(point);
   return [...chosen, last];

@@ -55,12 +55,18 @@ export interface Operator {
   children: Operator[];
 }
 
-export interface Result {
-  /** The statement. */
-  text: string;
-  columns: { name: string; numeric: boolean }[];
+export interface Rows {
+  /** `ranks` has each row's place in the order of that column. Without it, the column cannot be sorted. */
+  columns: { name: string; numeric: boolean; ranks?: number[] }[];
   /** The first rows; the summary counts all. */
   rows: (string | null)[][];
+}
+
+export interface Result extends Rows {
+  /** The statement. */
+  text: string;
+  /** The same rows with a column for each property, if a column holds nodes or relationships. */
+  by_property: Rows | null;
   graph: Elements;
   summary: {
     query_type: string;
