@@ -40,6 +40,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
         ("note.md", "Glaze needs a day to dry.", "1 memory stored."),
         ("note.md", "Clay keeps in a bag.", "1 memory stored. Read notes"),
         ("odd.json", '{"a": 1}', "Failed: files in no known format"),
+        ("orders.csv", "order,amount\n1,2\n", "to make a graph of them, run memoradb import"),
     ):
         page.get_by_label("File", exact=True).set_input_files({"name": name, "mimeType": "", "buffer": text.encode()})
         dialog.get_by_role("button", name="Import").click()

@@ -123,7 +123,13 @@ def _readable(path: Path, key_file: str | None) -> AbstractContextManager[Path]:
 
 
 def _show(report: Report, form: str, preview: Preview | None) -> None:
-    refusals = {recognising.UNKNOWN, recognising.UNKNOWN_RECORDS, recognising.UNKNOWN_CHATS, recognising.NOTHING}
+    refusals = {
+        recognising.UNKNOWN,
+        recognising.UNKNOWN_TABLES,
+        recognising.UNKNOWN_RECORDS,
+        recognising.UNKNOWN_CHATS,
+        recognising.NOTHING,
+    }
     known = [*formats.NAMES, *note_files.FORMAT_NAMES] if refusals.intersection(report.failed) else []
     if form == "json":
         shown = vars(report) | ({"known_formats": known} if known else {})

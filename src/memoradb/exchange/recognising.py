@@ -54,12 +54,14 @@ TEXT_CHARACTERS_MAX: Final = 100_000_000
 
 UNKNOWN: Final = "files in no known format"
 UNKNOWN_RECORDS: Final = "records in no known format"
+UNKNOWN_TABLES: Final = "tables that hold no memories; to make a graph of them, run memoradb import"
 UNKNOWN_CHATS: Final = "chats in no known format; to import one as a note, rename it to .md"
 OFF_RECORD: Final = "messages of turns that are private, or that forget something"
 NOTHING: Final = "paths with nothing to import"
 
 _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz", ".jsonl.zst")
 _TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
+_DATA_SUFFIXES: Final = (*_TABLE_SUFFIXES, ".parquet", ".xlsx", ".db", ".sqlite", ".sqlite3")
 _HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz", ".enex", ".ics", ".ical")
 _CHAT_PAGE: Final = re.compile(
     rb'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)"|class="page" id="pg0")'
@@ -218,7 +220,7 @@ class PathReader:
             except UnicodeError:
                 is_text = name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)) or b"\0" not in start
                 remarks = report.skipped if suffix == ".txt" and not file.is_named else report.failed
-                remarks.add("files that are not text, or need --encoding" if is_text else UNKNOWN, name)
+                remarks.add("files that are not text, or need --encoding" if is_text else _unknown(name), name)
                 return
             self._text(file, head, pieces, errors)
 
@@ -262,7 +264,9 @@ class PathReader:
             if not errors:  # the missing part of a note must not be ended
                 self._add(self.notes.read(file, text, self._layout.as_bundle(file)))
         else:
-            (report.failed if file.is_named or suffix in (".enex", ".ics") else report.skipped).add(UNKNOWN, name)
+            (report.failed if file.is_named or suffix in (".enex", ".ics") else report.skipped).add(
+                _unknown(name), name
+            )
 
     def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
         report = self._report
@@ -376,6 +380,11 @@ class PathReader:
             screen.flush()
             if chat:
                 chat.flush()
+
+
+def _unknown(name: str) -> str:
+    """Return the remark for a file that was read and has no known format."""
+    return UNKNOWN_TABLES if name.lower().endswith(_DATA_SUFFIXES) else UNKNOWN
 
 
 def _may_be_history(file: File) -> bool:

@@ -59,7 +59,8 @@
       An export of ChatGPT, Claude, WhatsApp, Telegram or Slack, mail, notes, documents, or a zip of them. Importing
       again adds only what is new.
     {/if}
-    For folders and large files, run <code>memoradb memory import</code>.
+    For folders and large files, run <code>memoradb memory import</code>. To make a graph of tables, such as CSV files
+    or a SQLite database, run <code>memoradb import</code>.
   </p>
   <form {onsubmit} onchange={() => (report = undefined)}>
     {#if source}<input type="hidden" name="source" value={source.id} />{/if}
