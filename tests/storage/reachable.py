@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
+import threading
 import types
 import weakref
 from collections import Counter, deque
@@ -36,7 +37,8 @@ def bytes_by_field(roots: Mapping[str, object], ignored: tuple[type, ...] = SHAR
                 continue
             seen[id(item)] = item
             sizes[owner] += own_bytes(item)
-            if type(item).__module__.startswith("memoradb."):
+            # The fields of our threads are the standard library's.
+            if type(item).__module__.startswith("memoradb.") and not issubclass(type(item), threading.Thread):
                 waiting.extend((f"{type(item).__name__}.{name}", value) for name, value in fields(item))
             waiting.extend((owner, part) for part in contents(item))
     return sizes

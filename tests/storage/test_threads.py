@@ -196,7 +196,9 @@ def test_a_reader_that_meets_the_writer_in_the_middle_of_a_step_sees_its_snapsho
         return original(self, *arguments)
 
     monkeypatch.setattr(owner, method, stopped)
-    for _ in range(8):
+    for number in range(60):
+        if number >= 8 and (reads or method == "_to_list"):  # some steps are rare
+            break
         writer[:] = [threading.get_ident()]
         commit(engine, random_change(choice))
         writer.clear()
