@@ -28,7 +28,7 @@ from .csv_layout import CsvFile, decoded, is_utf8
 from .csv_options import CsvOptions
 from .endpoint_names import names_edges
 from .guessing import Guess, guessed_note
-from .header import IGNORED, Field, Header, Role, parse_headers, reader_of
+from .header import ID_ROLES, IGNORED, NO_MAPPING, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity
 from .ids import Keys
 from .linked_source import LinkedSource
@@ -38,7 +38,6 @@ from .rows import NodeRows, RelationshipRows, choice_of
 if TYPE_CHECKING:
     from .csv_arrow import ArrowBlocks
 
-_IDS: Final = frozenset((Role.ID, Role.START_ID, Role.END_ID))
 _MULTILINE: Final = "some quoted fields span lines (--no-multiline-fields makes them bad rows)"
 
 
@@ -106,7 +105,9 @@ def _guess_types(headers: Sequence[Header]) -> None:
         unread = header.origin.blocks()
         while undecided and (block := next(unread, None)):
             fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
-            _BlockReader(replace(header, fields=fields, relationships=False)).guess(block, undecided)
+            _BlockReader(replace(header, fields=fields, relationships=False, mapping=NO_MAPPING)).guess(
+                block, undecided
+            )
             undecided = {i: guess for i, guess in undecided.items() if not guess.is_text}
     types: dict[str, str] = {}
     for header, columns in places.items():
@@ -159,7 +160,7 @@ class _BlockReader:
         self._options = options = self._file.options
         self._dialect = self._file.dialect
         self._assembly = Assembly(header, options.id_type, options.id_property)
-        self._ids = [i for i, f in enumerate(self._fields) if f.role in _IDS]
+        self._ids = [i for i, f in enumerate(self._fields) if f.role in ID_ROLES]
         self._parsers: dict[int, Callable[[str], Value]] = {}
         for i, one in enumerate(self._fields):
             if one.role is Role.PROPERTY:

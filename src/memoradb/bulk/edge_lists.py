@@ -17,7 +17,7 @@ from .assembly import with_ids
 from .bad_rows import BadRow
 from .endpoint_names import Pair, names_edges
 from .endpoint_values import candidates, holds_measures, holds_numbers, own_id, share_values
-from .header import IGNORED, Header, Role
+from .header import ID_ROLES, IGNORED, Header
 from .ids import Key, Keys
 from .references import Reader, Table
 from .rows import Choice, NodeRows
@@ -92,7 +92,7 @@ def endpoint_nodes(
 
 
 def _new_spaces(header: Header) -> set[str]:
-    return {field.space for field in header.fields if field.creates_nodes}
+    return {field.space for field in header.all_fields if field.creates_nodes}
 
 
 def _bad_node(where: str, keys: Keys, row: int, reason: str) -> BadRow:
@@ -103,7 +103,7 @@ def _distinct_endpoints(headers: Sequence[Header], read: Reader) -> dict[str, Ke
     """Return the ids in each space, in an order that a resumed import repeats. Rows that lack an endpoint add none."""
     found: dict[str, dict[Key | None, None]] = {}
     for header in headers:
-        fields = [field if field.role in (Role.START_ID, Role.END_ID) else IGNORED for field in header.fields]
+        fields = [field if field.role in ID_ROLES or field.is_input else IGNORED for field in header.fields]
         for rows in read(replace(header, fields=fields, is_reread=True)):
             complete = np.flatnonzero(~(rows.starts[1].blanks() | rows.ends[1].blanks()))
             for space, keys in (rows.starts, rows.ends):

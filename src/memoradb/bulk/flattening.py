@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Any
 
+from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.semantics import check_storable
 from memoradb.storage.arrow import column_of
@@ -19,8 +20,10 @@ from .typed_json import dumps, from_json, to_json
 Note = Callable[[str], None]
 
 
-def flat_object(tree: dict[str, Any], note: Note) -> dict[str, Any]:
+def flat_object(tree: dict[str, Any], note: Note, kept: dict[str, Any] | None = None) -> dict[str, Any]:
     """Flatten parsed JSON. Raise ``ArgumentError`` if two members get the same key.
+
+    A member whose key is in ``kept`` is not flattened. If no property can hold it, it is moved there instead.
 
     >>> flat_object({"a": {"b": 1, "c": [{"d": 2}]}}, lambda text: None)
     {'a.b': 1, 'a.c': '[{"d":2}]'}
@@ -28,9 +31,13 @@ def flat_object(tree: dict[str, Any], note: Note) -> dict[str, Any]:
     flat: dict[str, Any] = {}
     for key, item in tree.items():
         members = {key: item}
-        if type(item) is dict and not _is_value(item):
+        if kept and key in kept and type(item) in (dict, list):
+            if not _is_value(item):
+                kept[key] = item
+                continue
+        elif type(item) is dict and not _is_value(item):
             note(_dotted(key.partition(".")[0]))
-            members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note)
+            members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note, kept)
         elif type(item) is list and not _is_value(item):
             note(_as_text(key))
             members = {key: dumps(item).decode()}
@@ -59,12 +66,48 @@ def flat_arrays(name: str, array: Any, note: Note) -> Iterator[tuple[str, Any]]:
         note(_dotted(name))
         for field, inner in zip(kind, array.flatten(), strict=True):
             yield from flat_arrays(f"{name}.{field.name}", inner, note)
-    elif kind.num_fields == 1 and types.is_nested(kind.field(0).type):  # a map, or a list of lists or structs
+    elif _becomes_text(kind):
         note(_as_text(name))
         texts = [None if tree is None else dumps(tree) for tree in _trees(array, name)]
         yield name, pyarrow.array(texts, pyarrow.large_string())
     else:
         yield name, array
+
+
+def _becomes_text(kind: Any) -> bool:
+    """Return whether an Arrow type other than a struct is a map, or a list of lists or structs."""
+    import pyarrow
+
+    return kind.num_fields == 1 and pyarrow.types.is_nested(kind.field(0).type)
+
+
+def text_columns(name: str, kind: Any) -> Iterator[str]:
+    """Yield the names of the flat columns of an Arrow type that are JSON text."""
+    import pyarrow
+
+    if pyarrow.types.is_struct(kind):
+        for field in kind:
+            yield from text_columns(f"{name}.{field.name}", field.type)
+    elif _becomes_text(kind):
+        yield name
+
+
+def with_values(trees: list[Any]) -> list[Any]:
+    """Decode those of some JSON trees that stand for a value, such as a date. Other objects and arrays stay."""
+    return [from_json(tree) if type(tree) is dict and _is_value(tree) else tree for tree in trees]
+
+
+def flat_column(column: Column) -> Column:
+    """Return a column of JSON trees as properties. Objects are left out, since their members have columns."""
+    if not isinstance(column, ListColumn) or {list, dict}.isdisjoint(map(type, column.items)):
+        return column
+    values: list[Any] = []
+    for tree in column.items:
+        if type(tree) is list:
+            values.append(from_json(tree) if _is_value(tree) else dumps(tree).decode())
+        else:
+            values.append(None if type(tree) is dict else tree)
+    return lift(values)
 
 
 def _trees(array: Any, name: str) -> list[Any]:

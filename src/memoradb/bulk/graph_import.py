@@ -35,12 +35,12 @@ from memoradb.storage.view import Element
 from .bad_rows import BadRow, BadRows
 from .fitting import Fitting
 from .identity import file_identity
-from .ids import ANY_SPACE, IdMap, Keys, zeros_differ
+from .ids import ANY_SPACE, IdMap, Keys, NestedKeys, combined, shown, zeros_differ
 from .rows import Choice, NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .unindexed import UnindexedValues
 from .versioned.table_files import TableFile
-from .wording import no_effect
+from .wording import counted_rows, no_effect
 from .workbooks import split_workbook
 
 NOTE: Final = "import:"
@@ -184,6 +184,8 @@ class GraphImport:
         self._done = _Done()
         self._bytes = 0
         self._notes: list[str] = []
+        self._skipped = Counter[str]()
+        """By type, the rows that name no node where the plan expects that."""
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
         # Another version of a Delta or Iceberg table may share no file with this one.
         roots = {file.version.root for file in source.files if isinstance(file, TableFile)}
@@ -278,6 +280,8 @@ class GraphImport:
         if not resumed:  # the parts that an earlier attempt loaded may have used them
             for space in sorted(self._match.keys() - self._spaces.keys()):
                 self._notes.append(no_effect("--match", f"no relationship refers to the id space `{space}`"))
+        for type, count in self._skipped.items():
+            self._notes.append(f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node")
         notes = tuple(dict.fromkeys((*self._source.notes, *self._notes, *self._unindexed.notes(), *again)))
         return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
 
@@ -352,12 +356,16 @@ class GraphImport:
 
         if space is not None and rows.keys is not None:
             space.add(in_order_of_ids(rows.keys), ids)
-        for name, key in rows.other_keys.items():
-            if key in rows.columns:
-                self._add_other_keys(name, in_order_of_ids(Keys.of_column(rows.columns[key])), ids)
+        for name, properties in rows.other_keys.items():
+            if all(key in rows.columns for key in properties):
+                parts = [Keys.of_column(rows.columns[key]) for key in properties]
+                self._add_other_keys(name, in_order_of_ids(combined(parts)), ids)
 
     def _add_other_keys(self, space: str, keys: Keys, ids: IntArray) -> None:
         """Map the values of a column that is not the key. A row that lacks one or repeats one is still a node."""
+        if isinstance(keys, NestedKeys):  # each item of a list names the node
+            ids = ids.take(keys.rows_of_members())
+            keys = keys.members
         known, present = self._other_keys.setdefault(space, IdMap()), np.flatnonzero(~keys.blanks())
         if len(repeated := known.repeated(keys.take(present))):
             self._repeated.setdefault(space, IdMap()).add(keys.take(present[repeated]), ids.take(present[repeated]))
@@ -393,6 +401,15 @@ class GraphImport:
         rows = storable(rows)
         sources, targets = (self._ends(space, keys) for space, keys in (rows.starts, rows.ends))
         self._hold_keys()  # ``match`` may have added some
+        skips_start, skips_end = rows.skips_unknown
+        if skips_start or skips_end:
+            is_skipped = ((sources == -1) & skips_start) | ((targets == -1) & skips_end)
+            for names, at in rows.types.take(np.flatnonzero(is_skipped)).groups(int(is_skipped.sum())):
+                self._skipped[":".join(names)] += int(is_skipped.sum()) if at is None else len(at)
+            known = np.flatnonzero(~is_skipped)
+            rows = rows.take(known)
+            sources = sources.take(known)
+            targets = targets.take(known)
         wrong = (sources < 0) | (targets < 0)
         untyped = [code for code, option in enumerate(rows.types.options) if not option or not option[0]]
         typeless = np.zeros(rows.count, np.bool_)
@@ -565,7 +582,7 @@ class _Located:
 
 
 def _shown(keys: Keys, row: int) -> str:
-    return repr(str(keys.key(row)))
+    return shown(keys.key(row))
 
 
 def _plain(tree: Any) -> Any:

@@ -26,7 +26,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum
-from typing import Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.core.columns import Kind
 from memoradb.core.errors import ArgumentError
@@ -34,6 +34,9 @@ from memoradb.core.errors import ArgumentError
 from .spellings import Spelling
 from .storable import key_fault
 from .text_values import BLANK_TYPES, TYPES, Parser, list_parser, parser_of
+
+if TYPE_CHECKING:
+    from .nested_arrays import NestedArray
 
 PREVIEW_ROWS: Final = 1_000
 """Rows in the preview of a table."""
@@ -51,9 +54,13 @@ class Role(Enum):
     END_ID = "END_ID"
     TYPE = "TYPE"
     IGNORE = "IGNORE"
+    KEY_PART = "KEY_PART"
+    """It is read only to make a key together with other columns. No header can declare this."""
 
 
-_ROLES: Final = {role.value: role for role in Role if role is not Role.PROPERTY}
+_ROLES: Final = {role.value: role for role in Role if role not in (Role.PROPERTY, Role.KEY_PART)}
+ID_ROLES: Final = frozenset((Role.ID, Role.START_ID, Role.END_ID, Role.KEY_PART))
+"""Roles whose values are read as ids."""
 _KEPT: Final = frozenset((Role.PROPERTY, Role.ID))
 """Roles whose column names become property keys."""
 _OF_NODES: Final = frozenset((Role.ID, Role.LABEL))
@@ -81,8 +88,14 @@ class Field:
     """How the values are written, if not in the standard way."""
     key_of: str | None = None
     """The id space in which this column, besides its role, identifies the row's node."""
-    other_key_of: str | None = None
-    """A further id space in which it does. Unlike a key, it may be missing."""
+    is_other_key: bool = False
+    """Whether it is one of the header's ``other_keys``."""
+    is_input: bool = False
+    """Whether a column of the header's ``mapping`` is derived from it."""
+    split: str = ""
+    """For an endpoint, the separator between several ids in one text."""
+    skips_unknown: bool = False
+    """For an endpoint, whether rows that name no node are left out without being bad."""
     selects: bool = False
     """Whether rows without this id belong to something else, rather than being bad."""
     nulls: frozenset[str] = frozenset()
@@ -95,10 +108,39 @@ class Field:
     @property
     def is_key(self) -> bool:
         """Whether this property identifies the row's node in some id space."""
-        return self.key_of is not None or self.other_key_of is not None
+        return self.key_of is not None or self.is_other_key or self.is_input
+
+    @property
+    def keeps_nesting(self) -> bool:
+        """Whether a reader must pass on lists and maps as they are, since their JSON text could pass for an id."""
+        return self.role in ID_ROLES or self.key_of is not None or self.is_input
 
 
 IGNORED: Final = Field("", Role.IGNORE)
+
+
+@dataclass(frozen=True, slots=True)
+class RowMapping:
+    """What a plan does to a file's rows before they become elements. Positions are those of ``Header.all_fields``."""
+
+    array: NestedArray | None = None
+    """The array whose items take the place of the rows."""
+    members: Mapping[int, str] = field(default_factory=dict)
+    """The derived columns that are members of those items, with their paths."""
+    combinations: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    """The derived columns that are keys, with the columns that they combine."""
+    fields: Sequence[Field] = ()
+    """The fields of the derived columns. Until a plan is applied in full, they are at the end of the header's own."""
+    other_keys: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    """The further id spaces of the nodes, each with the columns of its ids. Unlike a key, they may be missing."""
+    has_chosen_columns: bool = False
+    merges: bool = False
+    """Whether rows with equal keys are one node. For a foreign key, this is said of its table."""
+    is_reversed: bool = False
+    """Whether the start and the end of the relationships are exchanged."""
+
+
+NO_MAPPING: Final = RowMapping()
 
 
 @dataclass(slots=True, eq=False)
@@ -131,6 +173,12 @@ class Header:
     """The label with or without the prefix that all tables share, whichever ``names`` does not have."""
     entry: Any = None
     """The entry of the plan that has completed it."""
+    mapping: RowMapping = NO_MAPPING
+
+    @property
+    def all_fields(self) -> list[Field]:
+        """The fields of the file's columns, followed by those of the derived columns."""
+        return [*self.fields, *self.mapping.fields]
 
     @property
     def declared_labels(self) -> list[str]:

@@ -3,6 +3,8 @@
 External ids are compared as text: the integer ``7`` equals ``"7"`` but not ``"007"``. Other values use their CSV form,
 and whole numbers drop the fraction, so ``7.0`` is ``7`` too. Most ids are canonical decimal integers and are kept as
 numbers. Dense integer ids are looked up in an array; otherwise all ids go into one dictionary.
+
+A list or a map is no id (see ``NestedKeys``). The id of several columns is their texts, joined by a control character.
 """
 
 from __future__ import annotations
@@ -10,15 +12,17 @@ from __future__ import annotations
 import itertools
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from decimal import Decimal
 from types import NoneType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn
+from memoradb.core.array_sets import is_in
+from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn, lift, ragged_positions
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+from memoradb.core.vectors import Vector
 from memoradb.storage.arrow import column_of, decoded
 
 from .text_values import text_of
@@ -29,6 +33,13 @@ if TYPE_CHECKING:
 Key: TypeAlias = int | str
 
 _WHOLE: Final = re.compile(r"^(-?\d+)(\.0+)?$")
+_SEPARATOR: Final = "\x1f"
+"""Joins the parts of an id of several columns."""
+_ESCAPE: Final = "\x1e"
+_WHOLE_PART: Final = re.compile(rf"(?<![^{_SEPARATOR}])(-?\d+)\.0+(?![^{_SEPARATOR}])")
+_NESTED: Final = frozenset((list, dict, Vector))
+_PADDING: Final = " \t\r\n\xa0"
+"""What is trimmed from the pieces of a text that is split."""
 ANY_SPACE: Final = "(any)"
 """Stands for all id spaces. No header can name it."""
 TABLE_SPREAD: Final = 8
@@ -76,6 +87,24 @@ class Keys:
         """Return all ids as strings."""
         return [None if key is None else f"{key}" for key in self.listed()]
 
+    def missing(self, nulls: Collection[str] = ()) -> BoolArray:
+        """Return for each row whether it has no id, or one of the texts that stand for none."""
+        absent = {None, *Keys.of_texts(list(nulls)).listed()}
+        if self.numbers is not None:
+            return is_in(self.numbers, np.array([key for key in absent if type(key) is int], np.int64))
+        return np.fromiter(map(absent.__contains__, self.listed()), np.bool_, len(self))
+
+    def split(self, separator: str) -> Keys:
+        """Read each text as a list of ids, without the spaces around them.
+
+        >>> Keys.of_texts(["a, b", None, "7,"]).split(",").members.listed()
+        ['a', 'b', 7]
+        """
+        lists = [text.split(separator) if text else () for text in self.texts()]
+        pieces = list(map(str.strip, itertools.chain.from_iterable(lists), itertools.repeat(_PADDING)))
+        lengths = np.fromiter(map(len, lists), np.int64, len(lists))
+        return NestedKeys.of_lists(lengths, Keys.of_texts(pieces))
+
     def blanks(self) -> BoolArray:
         """Return for each row whether its id is missing, empty or only white space."""
         blank = {key for key in set(self.items or ()) if key is None or (type(key) is str and not key.strip())}
@@ -85,7 +114,7 @@ class Keys:
 
     def respelled(self) -> Keys:
         """Return the ids with ``7.0`` as ``7`` and the reverse. pandas writes the former beside missing values."""
-        return Keys.of_texts([t and _WHOLE.sub(lambda m: m[1] if m[2] else f"{m[1]}.0", t) for t in self.texts()])
+        return Keys.of_texts([text and _respelled(text) for text in self.texts()])
 
     @staticmethod
     def of_texts(texts: Sequence[str | None]) -> Keys:
@@ -107,9 +136,12 @@ class Keys:
             if column.kind == Kind.FLOAT and _are_integers(column.data):
                 return Keys(column.data.astype(np.int64))
         values: list[Any] = column.values()
-        if set(map(type, values)) <= {str, NoneType}:
+        types = set(map(type, values))
+        if types <= {str, NoneType}:
             return Keys.of_texts(values)
-        return Keys.of_texts([None if value is None else _text(value) for value in values])
+        if not _NESTED.isdisjoint(types):
+            return NestedKeys.of_values(values)
+        return Keys.of_texts([None if value is None else id_text(value) for value in values])
 
     @staticmethod
     def of_arrow(array: pyarrow.Array[Any]) -> Keys:
@@ -123,6 +155,12 @@ class Keys:
         types = pyarrow.types
         if types.is_dictionary(array.type):
             return Keys.of_arrow(decoded(array))
+        if types.is_list(array.type) or types.is_large_list(array.type):
+            lists: Any = array
+            lengths = column_of(lists.value_lengths(), "id")
+            assert isinstance(lengths, TypedColumn)
+            counts = lengths.data if lengths.mask is None else np.where(lengths.mask, 0, lengths.data)
+            return NestedKeys.of_lists(counts, Keys.of_arrow(lists.flatten()))
         is_text = types.is_string(array.type) or types.is_large_string(array.type)
         numbers = _integers(array) if is_text or types.is_integer(array.type) else None
         if numbers is not None:
@@ -130,8 +168,123 @@ class Keys:
         if is_text:
             return Keys.of_texts(array.to_pylist())
         if types.is_integer(array.type) or types.is_decimal(array.type):  # a column would lose digits
-            return Keys.of_texts([None if value is None else _text(value) for value in array.to_pylist()])
+            return Keys.of_texts([None if value is None else id_text(value) for value in array.to_pylist()])
         return Keys.of_column(column_of(array, "id"))
+
+
+class NestedKeys(Keys):
+    """The ids in a column that has lists or maps. To code that expects one id in a row, these rows have none.
+
+    Row i names ``members[offsets[i]:offsets[i + 1]]``: the items of its list that are not blank, or its single id.
+    """
+
+    __slots__ = ("is_refused", "members", "offsets")
+
+    def __init__(self, items: list[Key | None], offsets: IntArray, members: Keys, is_refused: BoolArray) -> None:
+        super().__init__(None, items)
+        self.offsets = offsets
+        self.members = members
+        self.is_refused = is_refused
+        """Whether a row has a map, or a list that holds lists or maps. It then has no members."""
+
+    @staticmethod
+    def of_lists(lengths: IntArray, members: Keys) -> NestedKeys:
+        """Build keys from the length of each row's list, and the items of all lists."""
+        offsets = np.concatenate(([0], np.cumsum(lengths)))
+        if (is_blank := members.blanks()).any():
+            kept = np.flatnonzero(~is_blank)
+            offsets = kept.searchsorted(offsets)
+            members = members.take(kept)
+        return NestedKeys([None] * len(lengths), offsets, members, np.zeros(len(lengths), np.bool_))
+
+    @staticmethod
+    def of_values(values: list[Any]) -> NestedKeys:
+        """Build keys from values of any type."""
+        lists = [value if type(value) is list else () if value is None else (value,) for value in values]
+        is_refused = np.zeros(len(values), np.bool_)
+        if not _NESTED.isdisjoint(map(type, itertools.chain.from_iterable(lists))):
+            is_refused = np.array([not _NESTED.isdisjoint(map(type, items)) for items in lists])
+            lists = [() if refused else items for items, refused in zip(lists, is_refused, strict=True)]
+        members = Keys.of_column(lifted(list(itertools.chain.from_iterable(lists))))
+        keys = NestedKeys.of_lists(np.fromiter(map(len, lists), np.int64, len(lists)), members)
+        keys.is_refused = is_refused
+        if not set(map(type, values)) <= {*_NESTED, NoneType}:
+            keys.items = Keys.of_column(
+                lifted([None if type(value) in _NESTED else value for value in values])
+            ).listed()
+        return keys
+
+    def rows_of_members(self) -> IntArray:
+        """Return the row of each member."""
+        return np.repeat(np.arange(len(self)), np.diff(self.offsets))
+
+    def is_nested(self) -> BoolArray:
+        """Return for each row whether it has a map, or a list that is not empty."""
+        return self.is_refused | (self.missing() & (np.diff(self.offsets) > 0))
+
+    def take(self, rows: IntArray) -> Keys:
+        offsets, inner = ragged_positions(self.offsets, rows)
+        return NestedKeys(super().take(rows).listed(), offsets, self.members.take(inner), self.is_refused.take(rows))
+
+    def split(self, separator: str) -> Keys:
+        """Split the texts that stand beside lists. The items of a list stay whole."""
+        if self.missing().all():
+            return self
+        pieces = super().split(separator)
+        assert isinstance(pieces, NestedKeys)
+        in_lists = np.flatnonzero(self.missing().take(self.rows_of_members()))
+        rows = np.concatenate((self.rows_of_members().take(in_lists), pieces.rows_of_members()))
+        members = Keys(None, [*self.members.take(in_lists).listed(), *pieces.members.listed()])
+        keys = NestedKeys.of_lists(np.bincount(rows, minlength=len(self)), members.take(rows.argsort(kind="stable")))
+        keys.is_refused = self.is_refused
+        return keys
+
+
+def lifted(values: list[Any]) -> Column:
+    """Make a column of values from nested JSON. Integers beyond 64 bits, which are mostly ids, become exact texts."""
+    try:
+        return lift(values)
+    except OverflowError:
+        return lift([str(value) if type(value) is int and _key(str(value)) != value else value for value in values])
+
+
+def combined(parts: Sequence[Keys], nulls: Collection[str] = ()) -> Keys:
+    """Return the ids that several columns make together. As in SQL, a row that lacks one of the values has no id."""
+    if len(parts) == 1:
+        return parts[0]
+    items: list[Key | None] = list(map(_SEPARATOR.join, zip(*map(_escaped_texts, parts), strict=True)))
+    for row in np.flatnonzero(np.any([part.missing(nulls) for part in parts], axis=0)).tolist():
+        items[row] = None
+    keys = Keys(None, items)
+    if nested := [part.is_nested() for part in parts if isinstance(part, NestedKeys)]:
+        keys = NestedKeys.of_lists(np.ones(len(items), np.int64), keys)
+        keys.items = items
+        keys.is_refused = np.logical_or.reduce(nested)
+    return keys
+
+
+def _escaped_texts(keys: Keys) -> list[str]:
+    texts = list(map(str, keys.listed()))
+    joined = "".join(texts)
+    if _SEPARATOR not in joined and _ESCAPE not in joined:
+        return texts
+    return [text.replace(_ESCAPE, _ESCAPE * 2).replace(_SEPARATOR, f"{_ESCAPE}_") for text in texts]
+
+
+def shown(key: Key | None) -> str:
+    """Format an id for a message.
+
+    >>> print(shown(7), shown(combined([Keys.of_texts(["a"]), Keys.of_texts(["7"])]).key(0)))
+    '7' ('a', '7')
+    """
+    text = str(key)
+    return repr(tuple(text.split(_SEPARATOR)) if _SEPARATOR in text else text)
+
+
+def _respelled(text: str) -> str:
+    if _SEPARATOR in text:
+        return _WHOLE_PART.sub(r"\1", text)
+    return _WHOLE.sub(lambda found: found[1] if found[2] else f"{found[1]}.0", text)
 
 
 def _integers(array: Any) -> IntArray | None:
@@ -158,7 +311,8 @@ def _are_integers(numbers: FloatArray) -> bool:
     return bool(((np.abs(numbers) < 2.0**63) & (np.trunc(numbers) == numbers)).all())
 
 
-def _text(value: Value | Decimal) -> str:
+def id_text(value: Value | Decimal) -> str:
+    """Return the text by which a scalar is compared."""
     if type(value) is str:
         return value
     if isinstance(value, Decimal):

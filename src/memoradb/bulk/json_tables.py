@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice
@@ -64,8 +64,9 @@ class JsonTable:
         """Yield the parts."""
         listed, id_property = set(header.columns), self.options.id_property
         assembly = Assembly(header, id_property=None if id_property in listed else id_property)
+        nested = {name for name, one in zip(header.columns, header.fields, strict=True) if one.keeps_nesting}
         for part in self._preview if header.is_preview else self._checked():
-            lines, rows, bad = self._rows(part)
+            lines, rows, bad = self._rows(part, nested)
             for first, stop, found in column_runs(rows, 0, len(rows)):
                 columns, keys, choices = {}, {}, {}
                 for i, (name, one) in enumerate(zip(header.columns, header.fields, strict=True)):
@@ -83,10 +84,10 @@ class JsonTable:
                         keys[i] = _keys(column)
                 describe = partial(bad_row, self.file, lines[first:stop])
                 size, left_out = part.bytes * (stop == len(rows)), bad * (not first and not header.is_reread)
-                done = assembly.rows(stop - first, columns, keys, choices, describe, size, left_out)
-                if not header.is_reread:
-                    done.columns |= {name: column for name, column in found.items() if name not in listed}
-                yield done
+                unlisted = {name: column for name, column in found.items() if name not in listed}
+                if header.is_reread:
+                    unlisted = {}
+                yield assembly.rows(stop - first, columns, keys, choices, describe, size, left_out, unlisted=unlisted)
 
     @cached_property
     def _preview(self) -> list[Records]:
@@ -110,8 +111,13 @@ class JsonTable:
                     self.note(remark)
             yield part
 
-    def _rows(self, part: Records) -> tuple[list[tuple[int, bytes]], list[dict[str, Value]], list[BadRow]]:
-        """Return the line and text of each good record, its properties, and the bad records."""
+    def _rows(
+        self, part: Records, nested: Collection[str] = ()
+    ) -> tuple[list[tuple[int, bytes]], list[dict[str, Value]], list[BadRow]]:
+        """Return the line and text of each good record, its properties, and the bad records.
+
+        The ``nested`` members are not flattened.
+        """
         lines: list[tuple[int, bytes]] = []
         rows: list[dict[str, Value]] = []
         bad: list[BadRow] = []
@@ -119,8 +125,10 @@ class JsonTable:
             try:
                 if isinstance(tree, BadRecord):
                     raise tree
-                flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, self.note)
-                rows.append(properties_of(self.options.cleaned_members(flat)))
+                kept = dict.fromkeys(nested)
+                flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, self.note, kept)
+                row = properties_of(self.options.cleaned_members(flat))
+                rows.append(kept | row if kept else row)
                 lines.append((line, raw))
             except (BadRecord, MemoraDBError, RecursionError) as error:
                 bad.append(rejected(self.file, line, raw, error))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import chain
+from itertools import chain, groupby
 from typing import Any
 
 import numpy as np
@@ -14,7 +14,8 @@ from .applying import apply, indexed_keys
 from .edge_lists import endpoint_nodes
 from .header import ARRAY_DELIMITER, Header, Role
 from .ids import ANY_SPACE, IdMap
-from .links import Links, unclear_ends
+from .links import Links, id_space, unclear_ends
+from .merging import MergedNodes, distinct_links
 from .plan import TableEntry
 from .planning import Planning
 from .rows import NodeRows, RelationshipRows
@@ -57,13 +58,13 @@ class LinkedSource(ABC):
             self.plan = links.plan
             tables = dict[TableEntry, list[Header]](zip(self.plan.tables, groups.values(), strict=True))
             self._linking = []
-        self._headers = apply(self.plan, tables)
+        self._headers = apply(self.plan, tables, self._parts)
         if links.plan or links.guesses:
             self._linking.append(self.plan.identity())
         properties = self.plan.value_properties(options.id_property or "id")
         self.keys = indexed_keys(self._headers, properties, options.id_property)
         """The label and property of each key."""
-        creating = [header for header in self._headers if any(field.creates_nodes for field in header.fields)]
+        creating = [header for header in self._headers if any(field.creates_nodes for field in header.all_fields)]
         self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, properties, guesses_types, note)
         if creating and guesses_types and options.guess_types is False and not options.id_type:
             note("--no-guess-types does not apply to the ids of this edge list; --id-type string stores them as text")
@@ -82,14 +83,25 @@ class LinkedSource(ABC):
         return self._node_parts()
 
     def _node_parts(self) -> Iterator[NodeRows]:
-        return chain(self._all_parts(relationships=False), self._endpoint_nodes())
+        headers = [header for header in self._headers if not header.relationships]
+        merged: dict[str, MergedNodes] = {}
+        for header in headers:
+            if not header.mapping.merges:
+                yield from self._parts(header)
+                continue
+            space = id_space(header)
+            if space not in merged:
+                tables = [other for other in headers if other.mapping.merges and id_space(other) == space]
+                merged[space] = MergedNodes(tables, self._parts)
+            yield from merged[space].parts(header)
+        yield from self._endpoint_nodes()
 
     def relationships(self) -> Iterator[RelationshipRows]:
         """Yield the relationship parts."""
-        return self._all_parts(relationships=True)
-
-    def _all_parts(self, relationships: bool) -> Iterator[Any]:
-        return chain.from_iterable(self._parts(h) for h in self._headers if h.relationships == relationships)
+        headers = [header for header in self._headers if header.relationships]
+        for (_, merges), tables in groupby(headers, lambda header: (header.entry, header.mapping.merges)):
+            parts = chain.from_iterable(map(self._parts, tables))
+            yield from distinct_links(parts) if merges else parts
 
 
 def _splits_cells(header: Header) -> bool:

@@ -17,6 +17,10 @@ from .value_options import ValueOptions
 
 ColumnName: TypeAlias = str | int
 """A column's name, or its position from 1 if the name does not tell it from another."""
+ColumnNames: TypeAlias = ColumnName | tuple[ColumnName, ...]
+"""A column, or the columns that are a key together."""
+StoredColumns: TypeAlias = list[ColumnName] | dict[str, ColumnName]
+"""The columns that become properties. A table has each property's name with its column."""
 
 
 class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
@@ -106,14 +110,21 @@ class TableEntry(Entry, kw_only=True):
     """False for an edge list whose first line is an edge."""
     types: dict[str, str] = {}
     """The types of the columns that are not to be guessed, as a header would have them."""
+    each: str | None = None
+    """The path of a nested array whose items are read as the rows."""
+    columns: StoredColumns | None = None
+    """By default all of them, or with ``each`` the members of the items. A key of nodes is always stored."""
 
 
 class Nodes(TableEntry):
-    """A table whose rows are nodes. Without files, each distinct value that refers to the label becomes a node."""
+    """A table whose rows are nodes. Without files, each distinct value that refers to the label becomes a node.
+
+    With ``columns`` or ``each``, rows with equal keys are merged. Otherwise all but the first are bad rows.
+    """
 
     label: str = ""
     """Several are joined by colons. It is empty if a column has the labels."""
-    key: ColumnName | None = None
+    key: ColumnNames | None = None
     """The column that identifies a row, unless the header declares one. Without files, the property for the value."""
 
 
@@ -123,25 +134,40 @@ class Relationships(TableEntry):
     type: str = ""
     source: str | None = field(default=None, name="from")
     """The label or id space of the start nodes."""
-    source_column: ColumnName | None = field(default=None, name="from_column")
-    source_key: ColumnName | None = field(default=None, name="from_key")
+    source_column: ColumnNames | None = field(default=None, name="from_column")
+    source_key: ColumnNames | None = field(default=None, name="from_key")
     """The column of the start nodes that has these values, if that is not their key."""
     target: str | None = field(default=None, name="to")
-    target_column: ColumnName | None = field(default=None, name="to_column")
-    target_key: ColumnName | None = field(default=None, name="to_key")
+    target_column: ColumnNames | None = field(default=None, name="to_column")
+    target_key: ColumnNames | None = field(default=None, name="to_key")
     type_column: ColumnName | None = None
+    source_split: str | None = field(default=None, name="from_split")
+    """The separator between several start nodes in one text."""
+    target_split: str | None = field(default=None, name="to_split")
+    skip_unknown: bool = False
+    """Whether rows that name no node are expected, so that they are left out without being bad."""
 
 
 class ForeignKey(Entry):
-    """A column of a table of nodes that links each row to the node which it names."""
+    """A column of a table of nodes that links each row to the node which it names, or to each in a list."""
 
     type: str
     source: str = field(name="from")
-    column: ColumnName
+    column: ColumnNames
     target: str = field(name="to")
-    target_key: ColumnName | None = field(default=None, name="to_key")
+    target_key: ColumnNames | None = field(default=None, name="to_key")
     null: list[str] = []
     """The texts that mean no link."""
+    split: str | None = None
+    """The separator between several keys in one text."""
+    each: str | None = None
+    """The path of a nested array whose items each make a link."""
+    columns: StoredColumns | None = None
+    """The properties of the relationships. By default they have none."""
+    reverse: bool = False
+    """Whether the relationships point from the ``target`` to the ``source``, which still has the column."""
+    skip_unknown: bool = False
+    """Whether values that name no node are expected, so that they are left out without being bad rows."""
 
 
 class Doubt(Struct):
@@ -177,6 +203,11 @@ class Plan(Struct):
         """Describe the entries for resuming, without their files and lines."""
         entries = [*(replace(entry, files=[]) for entry in (*self.nodes, *self.relationships)), *self.foreign_keys]
         return json.encode([replace(entry, at="") for entry in entries]).decode()
+
+
+def columns_in(names: ColumnNames) -> tuple[ColumnName, ...]:
+    """Return the columns of a key, whether it has one or several."""
+    return (names,) if isinstance(names, str | int) else tuple(names)
 
 
 def names_in(joined: str) -> tuple[str, ...]:

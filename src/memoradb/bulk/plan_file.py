@@ -31,6 +31,8 @@ _SECTIONS: Final[dict[str, tuple[type[Entry], str]]] = {
     "foreign_keys": (ForeignKey, "Each node is linked to the node that one of its columns names."),
 }
 """The arrays of the file, each with the class of its entries and its comment."""
+_LISTS: Final = ("files", "null", "vectors", "columns")
+"""The settings for which a text stands for a list of one."""
 _INTRODUCTION: Final = """\
 # The plan of an import. Edit it, check it with --dry-run, and run it: memoradb import {name}
 # A line that begins with # is not loaded. Remove the # to make a doubtful link. Paths start at this file's folder.
@@ -235,7 +237,7 @@ def _converted(kind: type[T], values: dict[str, Any], at: str, also_known: Itera
         if name not in known:
             hint = did_you_mean(name, [*known, *also_known], "settings here")
             raise ArgumentError(f"{at}: there is no setting `{name}`.", hint=hint)
-    lists = {name: [values[name]] for name in ("files", "null", "vectors") if isinstance(values.get(name), str)}
+    lists = {name: [values[name]] for name in _LISTS if isinstance(values.get(name), str)}
     try:
         return msgspec.convert(values | lists, kind)
     except msgspec.ValidationError as error:

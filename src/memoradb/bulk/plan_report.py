@@ -9,7 +9,7 @@ from typing import Final
 
 from .graph_import import Counted
 from .ids import ANY_SPACE
-from .plan import ColumnName, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, names_in
+from .plan import ColumnNames, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, columns_in, names_in
 
 DOUBTS_MAX: Final = 10
 """The most doubts that an import reports, unless it is a dry run."""
@@ -54,6 +54,8 @@ def report(plan: Plan, counts: Mapping[Counted, int], is_dry_run: bool) -> Itera
 def _pattern(entry: Entry, names: tuple[str, ...], is_node: bool) -> str:
     if is_node:
         return _node(":".join(names))
+    if isinstance(entry, ForeignKey) and entry.reverse:
+        return f"{_node(entry.target)}-[:{':'.join(names)}]->{_node(entry.source)}"
     if isinstance(entry, Relationships | ForeignKey):
         return f"{_node(entry.source)}-[:{':'.join(names)}]->{_node(entry.target)}"
     return f"()-[:{':'.join(names)}]->()"
@@ -82,6 +84,6 @@ def _origin(entry: Entry, is_indexed: bool) -> str:
     return text
 
 
-def _column(name: ColumnName | None, key: ColumnName | None = None) -> str:
-    text = f"column {name}" if isinstance(name, int) else f"`{name}`"
+def _column(names: ColumnNames | None, key: ColumnNames | None = None) -> str:
+    text = " + ".join(f"column {name}" if isinstance(name, int) else f"`{name}`" for name in columns_in(names or ()))
     return text if key is None else f"{text} = {_column(key)}"

@@ -67,8 +67,8 @@ class NodeRows:
     """The properties whose type a header declares."""
     id_properties: tuple[str, ...] = ()
     """The properties that hold ``keys``."""
-    other_keys: Mapping[str, str] = field(default_factory=dict)
-    """The further id spaces of these nodes, each with the property that has their ids."""
+    other_keys: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The further id spaces of these nodes, each with the properties that have their ids."""
     entry: object = None
     """The entry of the plan that they come from."""
 
@@ -76,7 +76,7 @@ class NodeRows:
         """Return the part restricted to the given rows."""
         columns = {name: column.take(rows) for name, column in self.columns.items()}
         keys = None if self.keys is None else self.keys.take(rows)
-        labels, describe = self.labels.take(rows), _described(self.describe, rows)
+        labels, describe = self.labels.take(rows), described(self.describe, rows)
         return replace(self, count=len(rows), labels=labels, columns=columns, keys=keys, describe=describe)
 
 
@@ -94,6 +94,13 @@ class RelationshipRows:
     bad: list[BadRow] = field(default_factory=list)
     declared: frozenset[str] = frozenset()
     entry: object = None
+    skips_unknown: tuple[bool, bool] = (False, False)
+    """For the start and for the end, whether rows that name no node are left out without being bad."""
+
+    def reversed(self) -> RelationshipRows:
+        """Return the relationships in the opposite direction."""
+        skips_start, skips_end = self.skips_unknown
+        return replace(self, starts=self.ends, ends=self.starts, skips_unknown=(skips_end, skips_start))
 
     def take(self, rows: IntArray) -> RelationshipRows:
         """Return the part restricted to the given rows."""
@@ -106,14 +113,14 @@ class RelationshipRows:
             columns=columns,
             starts=starts,
             ends=ends,
-            describe=_described(self.describe, rows),
+            describe=described(self.describe, rows),
         )
 
 
 R = TypeVar("R", NodeRows, RelationshipRows)
 
 
-def _described(describe: Describe, rows: IntArray) -> Describe:
+def described(describe: Describe, rows: IntArray) -> Describe:
     """Adapt ``describe`` to the row numbering of a subset."""
     return lambda row, reason: describe(int(rows[row]), reason)
 

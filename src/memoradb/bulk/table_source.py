@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -23,7 +23,7 @@ from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import open_file
 from .file_groups import paths_of
-from .flattening import Note, flat_arrays, flat_lists
+from .flattening import Note, flat_arrays, flat_lists, text_columns
 from .frames import table_of
 from .header import PREVIEW_ROWS, Field, Header, Role, is_annotated, parse_headers, reader_of
 from .identity import file_identity, table_identity
@@ -35,6 +35,7 @@ from .partitions import with_partitions
 from .rows import NodeRows, RelationshipRows, choice_of
 from .tables import Chained, Derived, TableParts, require_pyarrow
 from .text_values import parser_of, with_dimensions
+from .typed_json import loads
 from .value_options import NO_OPTIONS, ValueOptions
 
 if TYPE_CHECKING:
@@ -74,6 +75,11 @@ class TableGroup:
         """What was found out about the columns."""
         return []
 
+    @cached_property
+    def _json_columns(self) -> set[str]:
+        """The columns that have become JSON text. Opening the tables fills it."""
+        return set()
+
     def _note(self, text: str) -> None:
         first = self.files[0]
         if (note := f"{first if isinstance(first, str) else 'the table'}: {text}") not in self.notes:
@@ -93,6 +99,7 @@ class TableGroup:
             elif is_annotated([name]):  # an annotated column means what its header says
                 yield name, _cleaned(array, self.options)
             else:
+                self._json_columns.update(text_columns(name, array.type))
                 for key, flat in flat_arrays(name, array, self._note):
                     yield key, _cleaned(flat, self.options)
 
@@ -118,7 +125,9 @@ class TableGroup:
         for batch in table.batches(PREVIEW_ROWS if header.is_preview else part_rows):
             last = done + batch.num_rows >= table.rows
             share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
-            yield _part(table.where, header.fields, batch, done, assembly, share, self._note, delimiter)
+            yield _part(
+                table.where, header.fields, batch, done, assembly, share, self._note, delimiter, self._json_columns
+            )
             done += batch.num_rows
             sent += share
 
@@ -164,6 +173,7 @@ def _part(
     bytes: int,
     note: Note,
     array_delimiter: str,
+    json_columns: Collection[str] = (),
 ) -> NodeRows | RelationshipRows:
     columns: dict[int, Column] = {}
     keys: dict[int, Keys] = {}
@@ -175,11 +185,18 @@ def _part(
             continue
         if field.role in (Role.LABEL, Role.TYPE):
             choices[i] = _choice(array, field.role, array_delimiter)
+        elif field.keeps_nesting and batch.schema.names[i] in json_columns:
+            nested = ListColumn([text and loads(text, allow_nan=True) for text in array.to_pylist()])
+            if field.role is Role.PROPERTY:
+                columns[i] = nested
+            else:
+                keys[i] = Keys.of_column(nested)
         elif field.role is not Role.PROPERTY:
             keys[i] = _readable(Keys.of_arrow, array, field, wrong)
         else:
             columns[i] = _property(field, array, wrong, array_delimiter)
-            if field.type is None and hasattr(array, "value_lengths") and array.flatten().null_count:
+            is_flattened = field.type is None and not field.keeps_nesting
+            if is_flattened and hasattr(array, "value_lengths") and array.flatten().null_count:
                 columns[i] = ListColumn(flat_lists(field.name, columns[i].values(), note))
 
     def describe(row: int, reason: str) -> BadRow:
