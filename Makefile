@@ -273,6 +273,7 @@ options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST
 options.paths = --against '$(AGAINST)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
+options.relational = --scale $(SCALE) --rounds $(ROUNDS)
 options.retention = --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
@@ -362,7 +363,7 @@ $(VENV)/.test: $(INSTALLED_FROM)
 $(VENV)/.all: $(INSTALLED_FROM)
 	@echo "Installing MemoraDB and all test tools into $(VENV) (two minutes the first time)"
 	@$(BIN)/python -m pip wheel -q --disable-pip-version-check --no-deps -w $(VENV)/wheels hnswlib & \
-		$(PIP) --no-compile -e '.[fuzz,arrow,documents,embed,objects,tables,test]' \
+		$(PIP) --no-compile -e '.[fuzz,arrow,documents,embed,objects,sql,tables,test]' \
 			--group main-tests --group lint --group docs --group readers --group mutants; \
 		status=$$?; wait; exit $$status
 	@$(PIP) --no-index --find-links $(VENV)/wheels hnswlib || echo "hnswlib needs a C++ compiler; its tests will be skipped."

@@ -12,6 +12,7 @@ from memoradb.core.errors import ConfigurationError, TooManyBadRows
 from memoradb.storage.disk.vfs import sync_descriptor
 
 from .archives import split_archive
+from .databases.urls import is_url
 
 _HEADER: Final = "file,line,reason,row\n"
 _REASON_MAX: Final = 500
@@ -62,7 +63,8 @@ class BadRows:
             raise ConfigurationError(f"The number of bad rows to tolerate is not negative, as {tolerance} is.")
         self._path = None if path is None else os.fspath(path)
         if self._path is not None and os.path.exists(self._path):
-            if any(os.path.samefile(self._path, (split_archive(read) or [read])[0]) for read in inputs):
+            files = [(split_archive(read) or [read])[0] for read in inputs if not is_url(read)]
+            if any(os.path.samefile(self._path, file) for file in files):
                 raise ConfigurationError(f"The file for bad rows, {self._path}, is one of those that are imported.")
         self._tolerance = tolerance
         self._hints = hints

@@ -112,9 +112,9 @@ class Converted:
         for name, column in rows.columns.items():
             if name in self._options.vectors:
                 self._vectors_found.add(name)
-                rows.columns[name] = _mapped(name, column, _as_vector, wrong)
+                rows.columns[name] = mapped(name, column, _as_vector, wrong)
             elif parser := self._parsers.get(table, {}).get(name):
-                rows.columns[name] = _mapped(name, column, partial(_parsed_if_text, parser), wrong)
+                rows.columns[name] = mapped(name, column, partial(_parsed_if_text, parser), wrong)
             elif (table, name) not in self._examined and name not in rows.declared:
                 self._advise_vectors(rows, name)
         self._count_markers(rows)
@@ -185,7 +185,7 @@ def _as_vector(value: Value) -> Value:
     return value if isinstance(value, Vector) else Vector(tuple(as_floats(value, "A vector")))
 
 
-def _mapped(name: str, column: Column, convert: Callable[[Value], Value], wrong: dict[int, str]) -> Column:
+def mapped(name: str, column: Column, convert: Callable[[Value], Value], wrong: dict[int, str]) -> Column:
     """Convert the values of a column. Those that cannot be converted become null, and are added to ``wrong``."""
     values: list[Value] = []
     for row, value in enumerate(column.values()):

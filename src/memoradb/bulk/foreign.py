@@ -8,6 +8,8 @@ from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
+from .blocks import open_file
+from .databases.urls import is_url
 from .wording import shell_word
 
 _MEMORY: Final = "Import it as memories: memoradb memory import {quoted}"
@@ -20,6 +22,7 @@ _ENDINGS: Final = {
     ".gml": ("GML", _NETWORKX % "gml"),
 }
 _SCRIPTS: Final = (".cypher", ".cypherl", ".cql", ".cyp", ".memql")
+_SQL: Final = (".sql", ".pgsql", ".psql", ".ddl")
 _DUMPS: Final = (".dump", ".backup")
 _CONVERSATIONS: Final = (("ChatGPT", {"mapping", "title"}), ("Claude", {"chat_messages", "uuid"}))
 _MEMORIES: Final = (
@@ -34,27 +37,60 @@ _MEMORIES: Final = (
 
 def refuse_ending(path: str, ending: str) -> None:
     """Raise ``ArgumentError`` for ``path`` if files with this ending need another tool."""
+    refuse_url(path)
     if ending in _ENDINGS:
         raise _refusal(path, *_ENDINGS[ending])
 
 
+def refuse_url(path: str) -> None:
+    """Raise ``ArgumentError`` for the URL of a database, since the messages about a file would show its password."""
+    if is_url(path):
+        hint = "Give it as the only source of `memoradb import`, or of import_tables."
+        raise ArgumentError("The URL of a database stands in place of a file.", hint=hint)
+
+
 def instead_of_importing(path: str, ending: str, directory: str) -> str | None:
-    """Say how to load a script or a dump of Neo4j into a directory. Return None for other endings.
+    """Say how to load a script or a dump into a directory. Return None for other endings.
 
     These are no reason to refuse a file, since a table may have such a name if an option gives its format.
     """
     shell = f"memoradb shell --data {shell_word(directory)}"
+    importing = f"memoradb import --data {shell_word(directory)}"
     if ending in _SCRIPTS:
-        is_packed = path.lower().endswith(".gz")
-        command = f"gzip -dc {shell_word(path)} | {shell}" if is_packed else f"{shell} < {shell_word(path)}"
-        return f"{path} is named like a script of statements. To run it:\n  {command}"
+        return f"{path} is named like a script of statements. To run it:\n  {_piped(path, shell)}"
+    if ending in _SQL:
+        return (
+            f"{path} is named like an SQL dump, which only the database system that wrote it can read. "
+            "Load it there, and import that database. For SQLite, or for PostgreSQL:\n"
+            f"  {_piped(path, 'sqlite3 restored.db')} && {importing} restored.db\n"
+            f"  createdb restored && {_piped(path, 'psql restored')} && {importing} postgresql:///restored"
+        )
+    if ending in _DUMPS and _begins_with(path, b"PGDMP"):
+        return (
+            f"{path} is a dump of PostgreSQL. Restore it there, and import that database:\n"
+            f"  createdb restored && pg_restore -d restored {shell_word(path)} && {importing} postgresql:///restored"
+        )
     if ending in _DUMPS:
         return (
             f"{path} is named like a dump of Neo4j, which only Neo4j can read. Load it there with neo4j-admin, "
             "export the graph with CALL apoc.export.json.all('graph.json'), and import that file:\n"
-            f"  memoradb import --data {shell_word(directory)} graph.json"
+            f"  {importing} graph.json"
         )
     return None
+
+
+def _piped(path: str, command: str) -> str:
+    """Return a command line that gives a file, which may be compressed, to a command as its input."""
+    if path.lower().endswith(".gz"):
+        return f"gzip -dc {shell_word(path)} | {command}"
+    return f"{command} < {shell_word(path)}"
+
+
+def _begins_with(path: str, magic: bytes) -> bool:
+    if not os.path.isfile(path):
+        return False
+    with open_file(path) as file:
+        return file.read(len(magic)) == magic
 
 
 def refuse_folder(path: str, names: set[str]) -> None:

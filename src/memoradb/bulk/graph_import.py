@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import reduce
-from itertools import chain
+from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -33,6 +33,8 @@ from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element
 
 from .bad_rows import BadRow, BadRows
+from .databases.addresses import canonical, is_database
+from .databases.urls import is_url
 from .fitting import Fitting
 from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys, NestedKeys, combined, shown, zeros_differ
@@ -98,12 +100,16 @@ class _Done:
     loaded_rows: int = 0
     pending_rows: int = 0
     """If the last part that is counted above is incomplete, its rows that are loaded and those that are not."""
+    checksum: str = ""
+    """The hash of the rows of these parts, if they come from a database."""
 
     def note(self) -> list[Any]:
         """Encode the progress as the value of a graph note."""
         parts = [] if self.finished else [list(part) for part in self.parts]
         # Between parts, the note keeps the form of 0.8.0. Within one, that release cannot decode it, nor skip rows.
         boundary = [self.loaded_rows, self.pending_rows] if self.pending_rows else []
+        if self.checksum:
+            boundary = [self.loaded_rows, self.pending_rows, self.checksum]
         return [
             parts,
             self.relationship_parts,
@@ -133,7 +139,7 @@ def imported_before(engine: Engine, files: Iterable[str]) -> list[str]:
 
 def _marks_of(file: str) -> list[str]:
     """Return the names of the notes that record a file. People edit workbooks, so a sheet is also known by name."""
-    identities = [file_identity(file)[1:]]
+    identities = [[canonical(file)] if is_database(file) else file_identity(file)[1:]]
     if sheet := split_workbook(file):
         identities.append([os.path.basename(sheet[0]), sheet[1]])
     return [FILE_NOTE + digest(encode(_plain(identity))).hex()[:32] for identity in identities]
@@ -152,6 +158,7 @@ class GraphImport:
         match: Mapping[str, tuple[str, str] | str] | None = None,
         report: Report = None,
         is_dry_run: bool = False,
+        checksum: Callable[[], str] = str,
     ) -> None:
         """Prepare an import, and look up the progress of any earlier attempt.
 
@@ -163,10 +170,12 @@ class GraphImport:
             match: for each id space, the (label, property) that identifies existing nodes.
             report: the progress callback.
             is_dry_run: whether to read and count all rows without storing any.
+            checksum: returns a hash of the rows read so far, for a source whose identity does not cover them.
         """
         self._engine = engine
         self._fitting = Fitting(engine, self._all_key_bytes)
         self._source = source
+        self._checksum = checksum
         self._bad = bad_rows
         self._report = report
         self._match = {space: _label_and_key(place) for space, place in (match or {}).items()}
@@ -189,7 +198,8 @@ class GraphImport:
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
         # Another version of a Delta or Iceberg table may share no file with this one.
         roots = {file.version.root for file in source.files if isinstance(file, TableFile)}
-        self._paths = {digest(os.fsencode(os.path.abspath(path))).hex()[:16] for path in (*source.files, *roots)}
+        places = (path if is_url(path) else os.path.abspath(path) for path in (*source.files, *roots))
+        self._paths = {digest(os.fsencode(place)).hex()[:16] for place in places}
         self._begin(False if is_dry_run else resume)
 
     def _begin(self, resume: bool | None) -> None:
@@ -205,12 +215,26 @@ class GraphImport:
             return
         done = _Done.of(note)
         if resume:
+            self._check_unchanged(done)
             self._done = done
         elif not done.finished:
             raise ConfigurationError(
                 f"An import of these files was interrupted after {done.nodes:,} nodes and {done.relationships:,} "
                 "relationships.",
                 hint="Continue it with --resume, or start over beside what is there with --no-resume.",
+            )
+
+    def _check_unchanged(self, done: _Done) -> None:
+        """Read the parts that were loaded from a database again, and raise an error unless they have the same rows."""
+        if not done.checksum:
+            return
+        parts = chain(self._source.nodes(), self._source.relationships())
+        for part in islice(parts, None if done.finished else len(done.parts) + done.relationship_parts):
+            self._tell("nodes" if isinstance(part, NodeRows) else "relationships", 0)  # the caller may cancel
+        if self._checksum() != done.checksum:
+            raise ConfigurationError(
+                "The import cannot be resumed, since the database has changed in the rows that were loaded.",
+                hint="Import into a new directory, or start over beside what is there with --no-resume.",
             )
 
     def _unfinished(self) -> list[str]:
@@ -220,6 +244,7 @@ class GraphImport:
 
     def _commit(self, transaction: Transaction, done: _Done) -> None:
         """Commit some rows together with the progress that they make."""
+        done = replace(done, checksum=self._checksum())
         transaction.view.put_note(self._name, done.note())
         if self._paths and not (self._done.parts or self._done.relationship_parts):
             transaction.view.put_note(UNFINISHED_NOTE + self._name.removeprefix(NOTE), sorted(self._paths))
@@ -288,6 +313,7 @@ class GraphImport:
     def _finish(self, marks: list[str]) -> None:
         done = self._done
         done.finished = True
+        done.checksum = self._checksum()
         with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             transaction.view.put_note(self._name, done.note())
             for name in self._unfinished():

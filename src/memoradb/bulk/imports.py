@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from .graph_import import Imported
     from .import_options import ImportOptions
     from .loader import BulkLoader
+    from .plan import Plan
     from .rows import Source
     from .running import Run
     from .tables import TableParts
@@ -445,13 +446,14 @@ class Imports:
     ) -> Imported:
         """Load a graph from Parquet, Arrow IPC or Feather files, with the headers and arguments of ``import_csv``.
 
-        A data frame can take the place of a file, and ``directory`` may be an export of Kuzu or Ladybug.
+        A data frame can take the place of a file, and ``directory`` may be an export of Kuzu or Ladybug. It may also
+        be a SQLite file or the URL of a database, whose tables come in with the keys that it declares.
 
         An untyped column such as ``name`` follows its Arrow type. Strings in a typed column such as ``born:date`` are
         parsed as in CSV. Other strings stay strings unless ``guess_types``, ``dates`` or ``vectors`` says otherwise.
 
         Raises:
-            MissingExtra: pyarrow is not installed.
+            MissingExtra: pyarrow is not installed, or for a URL the extra ``sql``.
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
@@ -468,9 +470,10 @@ class Imports:
     ) -> Imported:
         from dataclasses import replace
 
+        from .databases.addresses import database_among, not_alone
         from .file_groups import file_groups
         from .kuzu_schema import is_export
-        from .plan import Settings
+        from .plan import Plan, Settings
         from .table_sets import groups_in
         from .table_source import TableGroup, TableSource
         from .wording import no_effect
@@ -481,6 +484,11 @@ class Imports:
             notes.append(no_effect("--array-delimiter", "it is empty"))
             given = replace(given, array_delimiter=";")
         options = given.values()
+        if address := database_among(directory):
+            if nodes or relationships:
+                raise not_alone(address)
+            notes += given.notes_without_links("a database declares its keys; to change them, save a plan and edit it")
+            return self._import_database(address, Plan(Settings.of("csv", options, given.match), given.index), run)
         links = given.links(Settings.of("parquet", options, given.match))
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
@@ -595,6 +603,7 @@ class Imports:
         self,
         path: PathLike,
         *,
+        database: PathLike | None = None,
         dry_run: bool = False,
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
@@ -603,7 +612,8 @@ class Imports:
     ) -> Imported:
         """Load the graph that a plan describes, such as one that ``save_plan`` wrote and a person has edited.
 
-        Nothing is guessed but the types of columns. The other arguments are those of ``import_csv``.
+        Nothing is guessed but the types of columns. ``database`` replaces the SQLite file or the URL that the plan
+        names, which is saved without its password. The other arguments are those of ``import_csv``.
 
         Raises:
             ArgumentError: a line of the plan is wrong, or does not fit the files. Nothing is then loaded.
@@ -612,6 +622,7 @@ class Imports:
         self._check_import()
         from dataclasses import replace
 
+        from .databases.addresses import address_of
         from .import_options import ImportOptions
         from .plan_file import load
         from .running import source_of
@@ -619,7 +630,29 @@ class Imports:
         given = ImportOptions.among(locals())
         plan = load(os.fspath(path))
         run = replace(given, match=plan.settings.match).run()
+        if plan.settings.database is not None:
+            return self._import_database(address_of(database or plan.settings.database), plan, run)
+        if database is not None:
+            raise ConfigurationError(f"{path} is a plan for files, so give no database beside it.")
         return self._import(*source_of(plan), run)
+
+    def _import_database(self, address: str, plan: Plan, run: Run) -> Imported:
+        """Load a relational database by a plan. One without entries gets those that the database declares."""
+        from contextlib import closing
+
+        from .csv_options import CsvOptions
+        from .databases.addresses import open_snapshot, shown
+        from .databases.declared import add_declared
+        from .databases.source import DatabaseSource
+
+        plan.settings.database = shown(address)
+        options = plan.settings.options()
+        if isinstance(options, CsvOptions):
+            run.notes.extend(options.notes_without_text("a database is no CSV text"))
+        with closing(open_snapshot(address)) as snapshot:
+            if not plan.tables:
+                add_declared(plan, snapshot, run.notes.append)
+            return self._import(DatabaseSource(snapshot, address, plan, options), options, run)
 
     def _import_kuzu(self, directory: str, given: ImportOptions, options: ValueOptions, run: Run) -> Imported:
         """Load an export of Kuzu, and note the options that its schema overrules."""

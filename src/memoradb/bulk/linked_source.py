@@ -77,6 +77,10 @@ class LinkedSource(ABC):
     def _parts(self, header: Header) -> Iterator[Any]:
         """Yield the parts of one file."""
 
+    def checksum(self) -> str:
+        """Return a hash of the rows read since ``nodes`` was called, or nothing if ``identity`` covers the rows."""
+        return ""
+
     def nodes(self) -> Iterator[NodeRows]:
         """Yield the node parts."""
         _check_spaces(self._headers, self._node_parts())

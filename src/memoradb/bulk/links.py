@@ -17,7 +17,7 @@ from .endpoint_names import named_pairs
 from .file_groups import label_of
 from .header import IGNORED, Field, Header, Role, check_header, is_annotated
 from .ids import ANY_SPACE
-from .names import plain_name, singulars
+from .names import plain_name, singulars, stem_of, words_of
 from .plan import ColumnName, Plan, Settings
 from .wording import no_effect, option
 
@@ -344,6 +344,16 @@ def default_ends(header: Header) -> Sequence[int]:
 def type_for(label: str) -> str:
     """Return the relationship type for a table's label: ``LivesIn`` gives ``LIVES_IN``."""
     return re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", label).upper()
+
+
+def type_for_column(column: str, target: str) -> str:
+    """Return the relationship type for a foreign key, from its column's name or else from the label it refers to.
+
+    >>> type_for_column("customer_id", "Person"), type_for_column("ReportsTo", "Person")
+    ('HAS_CUSTOMER', 'REPORTS_TO')
+    """
+    type = "_".join(stem_of(column) or words_of(target)).upper() or "LINK"
+    return type if type.endswith(("_TO", "_BY", "_IN", "_OF", "_AT")) else f"HAS_{type}"
 
 
 def id_space(header: Header) -> str:

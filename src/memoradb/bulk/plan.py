@@ -28,6 +28,8 @@ class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
 
     format: Literal["csv", "parquet", "jsonl"] = "csv"
     """``parquet`` also reads Arrow, and ``csv`` workbooks."""
+    database: str | None = None
+    """A SQLite file or a URL. The ``files`` of the entries are then its tables, and the file calls them ``table``."""
     delimiter: str | None = None
     quote: str = AUTO
     """Empty for no quoting."""

@@ -18,7 +18,10 @@ from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBErro
 from memoradb.core.printable import printable
 
 from .blocks import size_of
+from .databases.addresses import address_of, shown
+from .databases.urls import is_url
 from .file_groups import files_at, split_object
+from .foreign import refuse_url
 from .plan import Doubt, Entry, ForeignKey, Nodes, Plan, Relationships, Settings, TableEntry
 from .versioned.table_files import TableFile
 from .wording import did_you_mean, shell_word
@@ -51,7 +54,11 @@ def save(plan: Plan, path: str, counts: Mapping[Entry, int]) -> None:
     folder = os.path.dirname(os.path.abspath(path))
     lines = [_INTRODUCTION.format(name=printable(shell_word(os.path.basename(path)), keep=""))]
     lines.append("index = true  # an index for each key")
-    lines += (f"{name} = {_value(value)}" for name, value in msgspec.to_builtins(plan.settings).items())
+    settings: dict[str, Any] = msgspec.to_builtins(plan.settings)
+    if (database := plan.settings.database) is not None:
+        settings["database"] = shown(database) if is_url(database) else _relative([database], folder)[0]
+        folder = None
+    lines += (f"{name} = {_value(value)}" for name, value in settings.items())
     for section, (kind, comment) in _SECTIONS.items():
         entries: list[Entry] = getattr(plan, section)
         doubts = [doubt for doubt in plan.doubts if isinstance(doubt.entry, kind)]
@@ -72,16 +79,19 @@ def check_new(path: str) -> None:
         raise ConfigurationError(f"{path} exists already.", hint="Delete it, or save the plan under another name.")
 
 
-def _doubt(doubt: Doubt, folder: str) -> str:
+def _doubt(doubt: Doubt, folder: str | None) -> str:
     return f"  # {_entry(doubt.entry, folder)},  # {printable(doubt.evidence, keep='')}"
 
 
-def _entry(entry: Entry, folder: str) -> str:
-    if isinstance(entry, TableEntry):
+def _entry(entry: Entry, folder: str | None) -> str:
+    """Write an entry with its paths from a folder. Without one, its files are tables of a database."""
+    if isinstance(entry, TableEntry) and folder is not None:
         entry = msgspec.structs.replace(entry, files=_relative(entry.files, folder))
     values: dict[str, Any] = msgspec.to_builtins(msgspec.structs.replace(entry, at=""))
     if len(values.get("files", ())) == 1:
         (values["files"],) = values["files"]
+    if folder is None:
+        values = {"table" if name == "files" else name: value for name, value in values.items()}
     return _value(dict(sorted(values.items(), key=lambda item: item[0] not in ("label", "type"))))
 
 
@@ -157,7 +167,7 @@ def load(path: str) -> Plan:
         if name in _SECTIONS:
             if not (isinstance(value, list) and all(isinstance(values, dict) for values in value)):
                 raise ArgumentError(f"{at}: `{name}` is a list of entries, as in {name} = [{{...}}, {{...}}].")
-            entries = [_read_entry(_SECTIONS[name][0], values, lines, name) for values in value]
+            entries = [_read_entry(_SECTIONS[name][0], values, lines, name, "database" in tree) for values in value]
             for place, values in enumerate(value):
                 if values in value[:place]:
                     first = entries[value.index(values)].at
@@ -176,14 +186,23 @@ def load(path: str) -> Plan:
                 raise ArgumentError(f"{at}: {error.message}") from None
     if not plan.tables:
         raise ArgumentError(f"{path}: the plan names no file.", hint="`memoradb import --save-plan` writes a plan.")
+    database = plan.settings.database
     for entry in plan.tables:
         if not entry.files:
-            raise ArgumentError(f"{entry.at}: `files` is missing.", hint="For a column of nodes, use `foreign_keys`.")
-        entry.files = [file for name in entry.files for file in _files_of(name, os.path.dirname(path), entry.at)]
+            missing = "files" if database is None else "table"
+            raise ArgumentError(
+                f"{entry.at}: `{missing}` is missing.", hint="For a column of nodes, use `foreign_keys`."
+            )
+        if database is None:
+            entry.files = [file for name in entry.files for file in _files_of(name, os.path.dirname(path), entry.at)]
+    if database is not None:
+        address = address_of(database)
+        plan.settings.database = address if is_url(address) else _located(address, os.path.dirname(path))
     return plan
 
 
 def _text_of(path: str) -> str:
+    refuse_url(path)
     try:
         with open(path, "rb") as file:
             data = file.read()
@@ -224,8 +243,10 @@ class _Lines:
         return next(numbers, after or 1)
 
 
-def _read_entry(kind: type[Entry], values: dict[str, Any], lines: _Lines, section: str) -> Entry:
+def _read_entry(kind: type[Entry], values: dict[str, Any], lines: _Lines, section: str, has_database: bool) -> Entry:
     at = lines.of_entry(values, section)
+    if has_database:
+        values = {"files" if name == "table" else name: value for name, value in values.items()}
     entry = _converted(kind, values, at)
     entry.at = at
     return entry

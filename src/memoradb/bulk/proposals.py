@@ -11,8 +11,8 @@ from .endpoint_names import names_edges
 from .endpoint_values import candidates, holds_measures
 from .evidence import TARGETS_MAX, Finding, Judge
 from .header import Field, Header, Role
-from .links import ENDS, PLACEHOLDER, column_name, default_ends, end_option, named_ends, type_for
-from .names import stem_of, words_of
+from .links import ENDS, PLACEHOLDER, column_name, default_ends, end_option, named_ends, type_for, type_for_column
+from .names import stem_of
 from .plan import ColumnName, Doubt, ForeignKey, Nodes, Plan, Relationships, TableEntry
 from .recognition import Recognition, in_direction
 from .references import Naming, Table, holds_nearly_all
@@ -112,8 +112,7 @@ class Proposer:
         self._plan.doubts += doubtful_ends
         for finding in findings:
             name, target = table.names[finding.place], finding.target
-            type = "_".join(stem_of(name) or words_of(target.label)).upper() or "LINK"
-            type = type if type.endswith(("_TO", "_BY", "_IN", "_OF", "_AT")) else f"HAS_{type}"
+            type = type_for_column(name, target.label)
             column, key = column_name(table.header, finding.place), self._other_key(target, finding.key)
             entry = ForeignKey(type, table.label, column, target.label, key, finding.nulls)
             if not finding.doubt and self._links.guesses:

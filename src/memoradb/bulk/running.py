@@ -65,6 +65,7 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         match=run.match,
         report=run.progress,
         is_dry_run=run.is_dry,
+        checksum=linked.checksum if linked else str,
     )
     done = job.run()
     notes = [*run.notes, *done.notes]

@@ -12,6 +12,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from .archives import split_archive
 from .blocks import read_blocks, size_of
+from .databases.addresses import is_database, not_alone
 from .file_groups import (
     FORMATS,
     NODES,
@@ -81,6 +82,8 @@ def groups_in(
 
 def tables_at(path: str, forms: Collection[str], notes: list[str]) -> list[tuple[str, list[str]]]:
     """Return the label and the files of each table at a path. Of a folder, only files of these formats count."""
+    if is_database(path):
+        raise not_alone(path)
     if not is_folder(path):
         if (book := split_workbook(path)) and not book[1]:
             notes += skipped_sheets(path)

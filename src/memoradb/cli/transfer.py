@@ -161,14 +161,17 @@ def import_command(
     resume: bool | None,
     **options: Any,
 ) -> None:
-    """Load tables or a graph from files.
+    """Load tables or a graph from files, or a relational database.
 
     SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or folders. Each row becomes a node, labelled
     with the name of its table, or a relationship if two columns such as source and target hold its endpoints. --nodes
     and --relationships overrule that. An endpoint whose label has no table gets new nodes. An option that does
     not apply to the files gets a warning. To run a Cypher script, use memoradb shell --data d < script.cypher.
 
-    For many tables, save a plan, review and edit it, and give it as the only source.
+    A SQLite file, or a URL such as postgresql://user@host/shop, comes in with the keys that it declares.
+
+    For many tables, save a plan, review and edit it, and give it as the only source. A plan is saved without a
+    database's password; give the whole URL after it.
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
@@ -178,6 +181,7 @@ def import_command(
     \b
     Examples:
       memoradb import nodes.csv edges.csv
+      memoradb import shop.db
       memoradb import shop --guess-links --save-plan shop.toml
       memoradb import --data d shop.toml
       memoradb import shop.xlsx --foreign-key PLACED_BY=Orders.customer_id:Customers
@@ -186,6 +190,8 @@ def import_command(
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
+    from memoradb.bulk.databases.addresses import database_among
+
     if not (sources or nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
     if options["save_plan"] and options["save_plan"].suffix.lower() != _PLAN_ENDING:
@@ -193,6 +199,8 @@ def import_command(
     place = data or _default_place()
     if form is None and any(source.lower().endswith(_PLAN_ENDING) for source in sources):
         call = _call_for_plan(sources)
+    elif form is None and (address := database_among(sources)):
+        call = _call_for_database(address, bool(nodes or relationships or label), options)
     else:
         call = _call_for_files(sources, nodes, relationships, form, label, place, options)
     call.arguments.update(bad_rows=bad_rows and Path(bad_rows), bad_tolerance=bad_tolerance, resume=resume)
@@ -214,6 +222,7 @@ class _Call(NamedTuple):
 
 
 def _call_for_plan(sources: Sequence[str]) -> _Call:
+    from memoradb.bulk.databases.addresses import address_of, canonical
     from memoradb.bulk.plan_file import load
 
     context = click.get_current_context()
@@ -221,12 +230,41 @@ def _call_for_plan(sources: Sequence[str]) -> _Call:
         is_given = context.get_parameter_source(option.name or "") is not ParameterSource.DEFAULT
         if is_given and option.name not in _WITH_PLAN:
             raise click.UsageError(f"A plan says how to import its files, so leave out {option.opts[0]}, and edit it.")
-    if len(sources) > 1:
-        raise click.UsageError("A plan names its files, so give nothing beside it.")
-    plan = load(sources[0])
-    files = [file for entry in plan.tables for file in entry.files]
-    arguments = {"path": Path(sources[0]), "dry_run": context.params["dry_run"]}
+    path = next(source for source in sources if source.lower().endswith(_PLAN_ENDING))
+    others = list(sources)
+    others.remove(path)
+    plan = load(path)
+    arguments: dict[str, Any] = {"path": Path(path), "dry_run": context.params["dry_run"]}
+    if plan.settings.database is None:
+        if others:
+            raise click.UsageError("A plan names its files, so give nothing beside it.")
+        files = [file for entry in plan.tables for file in entry.files]
+    elif others:
+        if len(others) > 1:
+            raise click.UsageError("Beside this plan, give only the database that it is to read.")
+        address = address_of(others[0])
+        arguments["database"] = _database_argument(address)
+        files = [canonical(address)]
+    else:
+        files = [canonical(plan.settings.database)]
     return _Call("import_plan", arguments, files, bool(plan.settings.match))
+
+
+def _call_for_database(address: str, names_tables: bool, options: dict[str, Any]) -> _Call:
+    from memoradb.bulk.databases.addresses import canonical, not_alone
+
+    if names_tables:
+        raise not_alone(address)
+    arguments = _arguments("import_tables", "a database", options)
+    arguments["directory"] = _database_argument(address)
+    return _Call("import_tables", arguments, [canonical(address)], bool(options["match"]))
+
+
+def _database_argument(address: str) -> str | Path:
+    """Return a file as a ``Path``, which another process gets as an absolute one, and a URL as it is."""
+    from memoradb.bulk.databases.urls import is_url
+
+    return address if is_url(address) else Path(address)
 
 
 def _call_for_files(
@@ -260,7 +298,7 @@ def _call_for_files(
         raise click.UsageError("--label is for tables and JSON given as arguments; or write --nodes LABEL=FILE.")
     if found == "graphml" and options["save_plan"]:
         raise click.UsageError("GraphML holds a graph, so there is no plan to save. Plans are for tables.")
-    common = _arguments(operation, found, options)
+    common = _arguments(operation, _FORMAT_NAMES[found], options)
     common |= {name: _groups(given) for name, given in (("nodes", nodes), ("relationships", relationships)) if given}
     if found in ("jsonl", "graphml"):
         common |= {"path": list(map(Path, sources)) or None} | ({"label": label} if label else {})
@@ -420,6 +458,7 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
 
 def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
     """Name the files that were imported before, and say how to start over. In a terminal, ask whether to go on."""
+    from memoradb.bulk.databases.urls import is_url
     from memoradb.bulk.file_groups import split_object
     from memoradb.bulk.wording import shell_word
     from memoradb.bulk.workbooks import split_workbook
@@ -427,9 +466,10 @@ def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
     from memoradb.sharing import bulk
 
     read = dict.fromkeys((split_object(file) or (file,))[0] for file in files)
-    files = [file for file in read if os.path.isfile(file) or split_workbook(file)]
+    paths: list[str | Path] = [Path(file) for file in read if os.path.isfile(file) or split_workbook(file)]
+    paths += filter(is_url, read)
     try:
-        before = bulk.run(place, "imported_before", {"path": list(map(Path, files))}, lambda *_: None)
+        before = bulk.run(place, "imported_before", {"path": paths}, lambda *_: None)
     except ArgumentError:  # the import will say what is wrong with a file
         return
     for file in (repeated := before["files"]):
@@ -441,7 +481,7 @@ def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
         click.confirm("Import again?", abort=True, err=True)
 
 
-def _arguments(operation: str, form: str, options: dict[str, Any]) -> dict[str, Any]:
+def _arguments(operation: str, source_kind: str, options: dict[str, Any]) -> dict[str, Any]:
     """Return the given options as arguments of an import method, and warn of each that the method does not take.
 
     Defaults are left out, since the process that has the database open may be of a release that lacks an argument.
@@ -462,7 +502,7 @@ def _arguments(operation: str, form: str, options: dict[str, Any]) -> dict[str, 
             arguments[name] = _argument(name, options[name])
         else:
             spelling = (option.secondary_opts if options[name] is False else option.opts)[0]
-            click.echo(no_effect(spelling, f"it does not apply to {_FORMAT_NAMES[form]}"), err=True)
+            click.echo(no_effect(spelling, f"it does not apply to {source_kind}"), err=True)
     return arguments
 
 
@@ -550,7 +590,11 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
 
 def split_group(group: str) -> tuple[str, list[str]]:
     """Split ``[NAMES=]FILE[,FILE...]``."""
+    from memoradb.bulk.foreign import refuse_url
+
     names, mark, files = group.partition("=")
+    refuse_url(group)  # before an = or a comma in its password splits it
+    refuse_url(files)
     if not mark or os.path.exists(group):
         names, files = "", group
     # A sheet's name may have a comma, but `a.zip/x.csv,a.zip/y.csv` is two files.

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 Report: TypeAlias = Callable[[str, float], None]
 
-_FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows", "save_plan"))
+_FILES: Final = frozenset(("path", "table", "directory", "database", "nodes", "relationships", "bad_rows", "save_plan"))
 """The arguments of imports and exports that name files."""
 _WITH_PLAN: Final = " with a plan"
 """A client of 0.8.0 adds this to the name of an import that has one of the options for a plan."""

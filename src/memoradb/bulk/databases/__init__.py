@@ -1,0 +1,5 @@
+"""Import a relational database with the keys that it declares.
+
+``addresses`` and ``urls`` recognise one. ``sqlite`` and ``alchemy`` each open a ``snapshot`` of it, from whose schema
+``declared`` makes an ordinary plan. ``source`` reads the tables of a plan, and ``values`` converts their cells.
+"""
