@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import traceback
 from pathlib import Path
@@ -190,6 +191,14 @@ def test_the_password_is_in_no_output_and_no_file(port, connection, url, in_quer
         notes = repr(dict(db.storage.snapshot().notes))
     assert "kestrel" not in "".join((*(result.output for result in results), caplog.text, notes))
     assert not any(b"kestrel" in file.read_bytes() for file in Path().rglob("*") if file.is_file())
+
+
+def test_the_process_that_holds_the_directory_gets_the_whole_url(connection, url):
+    connection.execute(SALES)
+    with memoradb.open("held") as db:
+        importing = [sys.executable, "-m", "memoradb", "import", "--data", "held", url]
+        assert "kestrel" not in subprocess.run(importing, capture_output=True, text=True, check=True).stderr
+        assert db.execute(MATCHING).rows == [(300,)]
 
 
 def test_the_password_is_in_no_error(db, port, url):

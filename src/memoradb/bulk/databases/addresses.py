@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -15,7 +16,7 @@ from .urls import is_url, without_password
 if TYPE_CHECKING:
     from .snapshot import Snapshot
 
-_SQLITE_URL: Final = "sqlite:///"
+_SQLITE_URL: Final = re.compile(r"^sqlite(?:\+pysqlite)?:///")
 _SQLITE_ENDINGS: Final = (".db", ".db3", ".s3db", ".sqlite", ".sqlite3")
 _TABLE_MAGICS: Final = (b"PAR1", b"ARRO", b"FEA1", b"\xff\xff\xff\xff")
 """How files of Parquet and Arrow begin, which are read whatever their names."""
@@ -52,7 +53,7 @@ def database_among(given: Any) -> str | None:
 
 def address_of(given: str | os.PathLike[str]) -> str:
     """Return the address for an argument. The URL of a SQLite file gives its path, and so needs no SQLAlchemy."""
-    return os.fspath(given).removeprefix(_SQLITE_URL)
+    return _SQLITE_URL.sub("", os.fspath(given))
 
 
 def shown(address: str) -> str:
