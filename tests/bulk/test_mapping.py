@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.bulk import blocks, fitting, tables
+from memoradb.bulk import blocks, fitting, plan_file, tables
 from memoradb.bulk.graph_import import GraphImport
 from memoradb.core.errors import ArgumentError, DiskFull, TooManyBadRows
 from tests.bulk.graph_content import content
@@ -104,7 +104,7 @@ def test_a_list_makes_a_link_for_each_item(db, form):
         ),
     ],
 )
-def test_a_text_is_split_and_trimmed(db, form, separator, entries):
+def test_a_text_is_split_and_trimmed(db, form, reader, separator, entries):
     rows = [row | {"genres": separator.join(item or "" for item in row["genres"] or ()) or None} for row in films()]
     db.import_plan(write_plan(form, 'nodes = [{label = "F", key = "id", @f}, {label = "Genre"}]\n' + entries, f=rows))
     assert found(db, GENRES) == rows_of(pandas.DataFrame(films()).explode("genres").dropna(), "id", "genres")
@@ -272,6 +272,12 @@ def test_merged_rows_that_disagree_or_lack_their_key_are_bad(db, form):
     assert "the key of `P` is missing" in done.reasons[1]
 
 
+def test_merged_rows_must_agree_in_their_labels(db):
+    rows = [{":ID": 1, ":LABEL": labels} for labels in ("A;B", "B;A", "C")]
+    done = db.import_plan(write_plan("csv", "nodes = [{columns = [], @p}]", p=rows), bad_tolerance=1)
+    assert (done.nodes, done.bad_rows) == (1, 1) and "`:LABEL`" in done.reasons[0]
+
+
 # --- arrays of objects
 
 
@@ -365,6 +371,14 @@ def test_a_wrong_entry_is_refused_with_its_line(db, entries, message):
     with pytest.raises(ArgumentError, match=r"plan\.toml:4: ") as raised:
         db.import_plan(write_plan("jsonl", plan, m=[{"id": 1, "n": 1, "cast": [{"id": 1}]}], c=[{"id": 1}]))
     assert message in f"{raised.value.message} {raised.value.hint}"
+
+
+def test_a_saved_plan_keeps_what_its_entries_say(form):
+    plan = plan_file.load(
+        write_plan(form, CREDITS.replace('"id", to = "T', '["id"], reverse = true, to = "T'), credits=credits())
+    )
+    plan_file.save(plan, "saved.toml", {})
+    assert plan_file.load("saved.toml").identity() == plan.identity()
 
 
 # --- interruptions

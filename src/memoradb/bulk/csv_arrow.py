@@ -136,7 +136,7 @@ class ArrowBlocks:
             if field.role in (Role.LABEL, Role.TYPE):
                 choices[number] = _choice(array)
             elif field.role is not Role.PROPERTY:
-                keys[number] = Keys.of_arrow(array)
+                keys[number] = Keys.of_arrow(array, field.early_split)
             else:
                 column = self._property(field, array, data)
                 if column is None:

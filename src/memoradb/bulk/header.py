@@ -111,6 +111,11 @@ class Field:
         return self.key_of is not None or self.is_other_key or self.is_input
 
     @property
+    def early_split(self) -> str:
+        """The ``split``, unless another key needs the whole text. A reader may apply it if that is faster."""
+        return "" if self.is_key else self.split
+
+    @property
     def keeps_nesting(self) -> bool:
         """Whether a reader must pass on lists and maps as they are, since their JSON text could pass for an id."""
         return self.role in ID_ROLES or self.key_of is not None or self.is_input

@@ -144,8 +144,8 @@ class Keys:
         return Keys.of_texts([None if value is None else id_text(value) for value in values])
 
     @staticmethod
-    def of_arrow(array: pyarrow.Array[Any]) -> Keys:
-        """Build keys from an Arrow array.
+    def of_arrow(array: pyarrow.Array[Any], separator: str = "") -> Keys:
+        """Build keys from an Arrow array. With a ``separator``, texts are ``split`` before they become objects.
 
         Raises:
             MemoraDBError: MemQL cannot represent the type or one of the values.
@@ -154,14 +154,13 @@ class Keys:
 
         types = pyarrow.types
         if types.is_dictionary(array.type):
-            return Keys.of_arrow(decoded(array))
+            return Keys.of_arrow(decoded(array), separator)
         if types.is_list(array.type) or types.is_large_list(array.type):
             lists: Any = array
-            lengths = column_of(lists.value_lengths(), "id")
-            assert isinstance(lengths, TypedColumn)
-            counts = lengths.data if lengths.mask is None else np.where(lengths.mask, 0, lengths.data)
-            return NestedKeys.of_lists(counts, Keys.of_arrow(lists.flatten()))
+            return NestedKeys.of_lists(_lengths(lists), Keys.of_arrow(lists.flatten()))
         is_text = types.is_string(array.type) or types.is_large_string(array.type)
+        if is_text and separator:
+            return _split(array, separator)
         numbers = _integers(array) if is_text or types.is_integer(array.type) else None
         if numbers is not None:
             return Keys(numbers)
@@ -285,6 +284,22 @@ def _respelled(text: str) -> str:
     if _SEPARATOR in text:
         return _WHOLE_PART.sub(r"\1", text)
     return _WHOLE.sub(lambda found: found[1] if found[2] else f"{found[1]}.0", text)
+
+
+def _lengths(lists: Any) -> IntArray:
+    """Return the length of each list in an Arrow array, or 0 for null."""
+    lengths = column_of(lists.value_lengths(), "id")
+    assert isinstance(lengths, TypedColumn)
+    return lengths.data if lengths.mask is None else np.where(lengths.mask, 0, lengths.data)
+
+
+def _split(texts: Any, separator: str) -> NestedKeys:
+    """Do what ``Keys.split`` does to an Arrow array."""
+    import pyarrow.compute
+
+    compute: Any = pyarrow.compute  # its functions are generated at import time, unknown to type checkers
+    lists = compute.split_pattern(texts, separator)
+    return NestedKeys.of_lists(_lengths(lists), Keys.of_arrow(compute.utf8_trim(lists.flatten(), _PADDING)))
 
 
 def _integers(array: Any) -> IntArray | None:

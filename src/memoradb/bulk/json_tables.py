@@ -125,10 +125,12 @@ class JsonTable:
             try:
                 if isinstance(tree, BadRecord):
                     raise tree
-                kept = dict.fromkeys(nested)
-                flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, self.note, kept)
-                row = properties_of(self.options.cleaned_members(flat))
-                rows.append(kept | row if kept else row)
+                kept = None
+                if not _NESTED.isdisjoint(map(type, tree.values())):
+                    kept = dict.fromkeys(nested) if nested else None
+                    tree = flat_object(tree, self.note, kept)
+                row = properties_of(self.options.cleaned_members(tree))
+                rows.append(row if kept is None else kept | row)
                 lines.append((line, raw))
             except (BadRecord, MemoraDBError, RecursionError) as error:
                 bad.append(rejected(self.file, line, raw, error))

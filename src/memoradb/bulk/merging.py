@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from memoradb.core.array_sets import is_in, union_of
-from memoradb.core.columns import BoolArray, Column, IntArray, lift
+from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, lift
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
@@ -90,9 +90,7 @@ class MergedNodes:
         is_first[first_rows] = True
         has_values = np.zeros(rows.count, np.bool_)
         conflicts: dict[str, IntArray] = {}
-        for name, column in rows.columns.items():
-            if name in rows.id_properties:
-                continue
+        for name, column in _compared(rows).items():
             is_given = _is_given(column)
             has_values |= is_given
             given = np.flatnonzero(is_given & (nodes >= 0))
@@ -105,7 +103,7 @@ class MergedNodes:
             known[owners.take(setting)] = found.take(setting)
             late = given.take(setting)
             late = late[~is_first.take(late)]
-            if len(late):
+            if len(late) and name in rows.columns:
                 self._late_values.setdefault(name, []).append((nodes.take(late), column.take(late).values()))
             conflicts[name] = given[known.take(owners) != found]
         return _Part(rows.count, first_node, first_rows, conflicts, np.flatnonzero(has_values & (nodes < 0)))
@@ -133,6 +131,15 @@ class MergedNodes:
                 rows.columns[name] = lift(list(map(filled.get, range(rows.count), own)))
 
 
+def _compared(rows: NodeRows) -> dict[str, Column]:
+    """Return the columns in which the rows of one node must agree."""
+    columns = {name: column for name, column in rows.columns.items() if name not in rows.id_properties}
+    if rows.labels.codes is not None:
+        options = ListColumn([":".join(sorted(labels)) for labels in rows.labels.options])
+        columns[":LABEL"] = options.take(rows.labels.codes)
+    return columns
+
+
 def _is_given(column: Column) -> BoolArray:
     nulls = column.nulls()
     return np.ones(len(column), np.bool_) if nulls is None else ~nulls
@@ -148,9 +155,10 @@ def _hashes(column: Column) -> IntArray:
 def _reasons(rows: NodeRows, part: _Part) -> dict[int, str]:
     assert rows.keys is not None
     reasons = dict.fromkeys(part.keyless.tolist(), f"the key of `{rows.space}` is missing")
+    columns = _compared(rows)
     for name, conflicts in part.conflicts.items():
         for row in conflicts.tolist():
-            value = id_text(rows.columns[name].item(row))
+            value = id_text(columns[name].item(row))
             reasons.setdefault(
                 row,
                 f"`{name}` of `{rows.space}` differs from an earlier row with the same key, whose value is kept: "

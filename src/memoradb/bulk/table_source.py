@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import numpy as np
@@ -192,7 +193,7 @@ def _part(
             else:
                 keys[i] = Keys.of_column(nested)
         elif field.role is not Role.PROPERTY:
-            keys[i] = _readable(Keys.of_arrow, array, field, wrong)
+            keys[i] = _readable(partial(Keys.of_arrow, separator=field.early_split), array, field, wrong)
         else:
             columns[i] = _property(field, array, wrong, array_delimiter)
             is_flattened = field.type is None and not field.keeps_nesting
