@@ -103,6 +103,16 @@ def entries_of(path):
     return [[tomllib.loads(f"x = [{line.lstrip(' #')}\n]")["x"][0] for line in some] for some in found]
 
 
+def other_targets(path):
+    """Return the table, the column and the target of the links that the doubts of a plan only mention."""
+    doubts = re.findall(r'from = "(\w+)", column = "(\w+)".*other possible targets: (.*)', Path(path).read_text())
+    return {
+        (table.lower(), column, target.strip("`").lower())
+        for table, column, targets in doubts
+        for target in targets.split(", ")
+    }
+
+
 def links_of(entries):
     """Return the table, the column and the target of each link of some entries."""
     links = set()
@@ -131,7 +141,8 @@ def test_the_proposed_plan_has_no_false_link_and_every_true_one(seeds, db):
         db.import_csv(folder, guess_links=True, save_plan=f"{seed}.toml")
         active, doubtful = map(links_of, entries_of(f"{seed}.toml"))
         true = {(*place, target) for place, (target, _) in made.links.items()}
-        assert active <= true <= active | doubtful, seed
+        assert active <= true <= active | doubtful | other_targets(f"{seed}.toml"), seed
+        assert len(doubtful) == len({link[:2] for link in doubtful}), seed
         assert {link[:2] for link in active} >= made.named, seed
 
         graph = graph_of("import_plan", f"{seed}.toml")
@@ -278,7 +289,8 @@ def test_a_role_is_not_taken_for_a_missing_table(db, load):
 
 def test_endpoints_that_fit_several_tables_are_doubts(db, load):
     tables = {"people": "id\n1\n2\n", "cities": "id\n1\n2\n", "lives_in": "source,target\n1,2\n2,2\n"}
-    assert "?  (:People)-[:LIVES_IN]->(:Cities)" in said(load(tables, guess_links=True))
+    (doubt,) = (note for note in load(tables, guess_links=True).notes if note.startswith("?"))
+    assert "-[:LIVES_IN]->" in doubt and doubt.endswith("the values fit `Cities`, `People`")
 
 
 # --- links that would lose rows

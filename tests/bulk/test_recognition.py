@@ -46,7 +46,10 @@ def test_a_table_whose_ends_are_recognised_is_relationships(db, load, tables, ed
         ({"trips": "id,origin,destination\n9,1,2\n"}, "(:People)-[:TRIPS]->(:People)"),
         ({"trips": "origin,destination,ticket_id\n1,2,9\n"}, "by `origin` = `id` and `destination` = `id`"),
         ({"games": "score1,score2\n1,2\n"}, "(:People)-[:GAMES]->(:People)"),
-        ({"cities": CITIES, "edges": "id_1,id_2\n1,2\n"}, "(:People)-[:EDGES]->(:Cities)"),
+        (
+            {"cities": CITIES, "edges": "id_1,id_2\n1,2\n"},
+            "check `from` and `to`, since the values fit `Cities`, `People`",
+        ),
         ({"mails": "from,to\nx@a.se,y@a.se\n"}, "(:Mails)"),
         ({"knows": "source,target\nAna,Bo\n"}, "by `source` = `name`"),
         ({"cities": CITIES, "shops": "name,person_id,city_id\nIca,1,2\n"}, "(:Shops)-[:HAS_CITY]->(:Cities)"),

@@ -171,16 +171,28 @@ def test_an_entry_that_is_there_twice_is_refused():
 @pytest.mark.parametrize("changed", ["plan", "file"])
 def test_an_import_that_has_changed_is_not_resumed(changed):
     shop()
-    edit(', null = ["NULL"]', "")
+    wrong_type = 'orders.csv", types = {item = "long"}'  # it stops the import halfway, which a bad link does not
+    edit('orders.csv"', wrong_type)
     strict = ("import", "plan.toml", "--bad-tolerance", "0")
     assert "the import would stop" in memoradb(*strict, "--dry-run").stdout
     assert memoradb(*strict).exit_code == 1
     if changed == "plan":
-        edit('to = "Customers"', 'to = "Customers", null = ["NULL"]')
+        edit(wrong_type, 'orders.csv"')
     else:
-        Path("Bo's shop/my orders.csv").write_text("item;customer_id\ntea;1\n")
+        Path("Bo's shop/my orders.csv").write_text("item;customer_id\n7;1\n")
 
     refused = memoradb(*strict, "--resume")
     assert refused.exit_code == 1 and "--no-resume" in refused.exception.hint
     assert "they were added again" in memoradb(*strict).stderr
     assert "already finished" in memoradb(*strict, "--resume").stderr
+
+
+@pytest.mark.parametrize(("answer", "nodes"), [("n", 4), ("y", 8)])
+def test_a_terminal_is_asked_before_a_corrected_plan_doubles_the_nodes(answer, nodes, monkeypatch):
+    shop()
+    memoradb("import", "plan.toml")
+    edit("HAS_CUSTOMER", "PLACED_BY")
+    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
+    assert "Import again?" in memoradb("import", "plan.toml", stdin=f"{answer}\n").stderr
+    with package.open("graph.memoradb") as db:
+        assert db.execute("MATCH (n) RETURN count(n)").value() == nodes

@@ -20,6 +20,7 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
 - Plans: ``planning`` makes one from the options (``links``, ``key_hints``) and from what is guessed: ``recognition``
   finds tables of relationships, and ``proposals`` foreign keys by their ``evidence``, both over ``references``,
   ``names`` and ``prefixes``. ``applying`` completes headers by it, ``plan_file`` saves it and ``plan_report`` shows it.
+  ``unlinked`` lists the columns that it leaves without a link, and ``link_check`` tries its links before loading.
 - Endpoints: ``endpoint_names`` pairs columns by name and ``endpoint_values`` checks their values. ``edge_lists``
   handles relationships that come without nodes, and ``csv_headerless`` those without a header.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``

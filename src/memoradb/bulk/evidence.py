@@ -14,15 +14,15 @@ from msgspec import Struct
 
 from .endpoint_labels import is_id_name, names_role
 from .guessing import NULL_MARKERS
-from .header import Role
+from .header import Field, Role
 from .ids import zeros_differ
 from .names import is_key_name, plain_name, stem_of, words_of
-from .recognition import usual_ends
-from .references import Naming, Sample, Table, are_texts, holds_most, holds_nearly_all
+from .references import Naming, Sample, Table, are_nearly_all, are_texts, holds_most, holds_nearly_all, usual_ends
 from .wording import counted_rows
 
 TARGETS_MAX: Final = 4
-"""The most tables that are proposed for one column."""
+"""The most tables that are named for one column. Only the first is proposed."""
+_SIBLINGS: Final = "the two tables may both refer to a third"
 
 
 class Finding(Struct):
@@ -41,6 +41,8 @@ class Finding(Struct):
     """The number of rows with another value that names no node."""
     is_complete: bool = False
     """Whether every row names a node."""
+    may_be_chance: bool = False
+    """Whether the two columns may share their name and values without one referring to the other."""
 
     @property
     def is_likely(self) -> bool:
@@ -69,13 +71,19 @@ class Judge:
         self._tables, self._is_thorough = tables, is_thorough
         self.is_own = cache(self._is_own_column)
 
+    def examines(self, field: Field) -> bool:
+        """Return whether to judge a column. A header with types says what it means, unless the user asks for links."""
+        may_be_key = field.role is Role.PROPERTY and not field.array and field.type in (None, "string", "int", "long")
+        return field.is_guessed or (may_be_key and self._is_thorough)
+
     def findings(self, table: Table, place: int) -> list[Finding]:
         """Return the clear target of a column, or else the doubtful ones, the likeliest first."""
         name = table.names[place]
         namings = {other: other.naming(name, other is table) for other in self._tables}
         best = max(namings.values())
-        is_own_id = place == table.key and table.has_named_key
-        if (is_own_id and best is not Naming.LABEL) or (len(self._tables) == 1 and not best):
+        if len(self._tables) == 1 and not best:
+            return []
+        if best is not Naming.LABEL and self.is_own_id(table, place):
             return []
         if not (keys := table.sample(place)):
             return []
@@ -83,9 +91,36 @@ class Judge:
             named = [other for other in self._tables if namings[other] is naming]
             if found := [finding for other in named for finding in self._named(table, place, other, naming)]:
                 return self._settled(found)
-        if best >= Naming.ENDING:
-            return self._misfits(table, place, [other for other in self._tables if namings[other] is best])
-        return self._settled(list(self._same_names(table, place)) or list(self._by_values(table, place, keys)))
+        named = [other for other in self._tables if namings[other] is best]
+        if best >= Naming.ENDING and named != [table]:  # `manager_id` may also name a row of another table
+            return self._misfits(table, place, named)
+        if not (found := list(self._same_names(table, place))):
+            return self._settled(list(self._by_values(table, place, keys, self._tables)))
+        return self._settled(found + self._rivals(table, place, found))
+
+    def named_targets(self, table: Table, place: int) -> list[Table]:
+        """Return the tables whose keys a column holds so surely that it can be an endpoint, even with some bad rows."""
+        targets: list[Table] = []
+        for finding in self.findings(table, place):
+            if finding.key != finding.target.key or finding.may_be_chance:
+                continue
+            if finding.naming >= Naming.ENDING:
+                is_sure = holds_most(finding.target, table.sample(place))
+            else:
+                # A table with the same column and only a part of its values is more often a sibling than the target.
+                is_named = finding.naming is Naming.KEY
+                is_sure = is_named and are_nearly_all(finding.linked, finding.linked + finding.dangling)
+            if is_sure:
+                targets.append(finding.target)
+        return [target for target in targets if target.is_unique] or targets
+
+    def is_own_id(self, table: Table, place: int) -> bool:
+        """Return whether a column identifies its table's rows. An ``id`` that often repeats is that of another."""
+        if place != table.key or not table.has_named_key:
+            return False
+        if table.is_keyed:
+            return True
+        return table.is_nearly_unique if self._is_thorough else table.seems_unique(place)
 
     # --- the columns that could be meant
 
@@ -137,22 +172,36 @@ class Judge:
             if not holds_most(other, keys, None if key == other.key else key):
                 continue
             finding = self._checked(table, place, other, key, Naming.KEY)
+            finding.may_be_chance = key != other.key or (place == table.key and table.is_unique)
             if table.numbers_rows(place):
                 finding.doubt = finding.doubt or "they may be row numbers"
-            elif key != other.key or (place == table.key and table.is_unique):
-                finding.doubt = finding.doubt or "the two tables may both refer to a third"
+            elif finding.may_be_chance:
+                finding.doubt = finding.doubt or _SIBLINGS
             yield finding
 
-    def _by_values(self, table: Table, place: int, keys: Sample) -> Iterator[Finding]:
-        """Yield the columns that have a column's values, although no name says so."""
+    def _rivals(self, table: Table, place: int, same_names: Sequence[Finding]) -> list[Finding]:
+        """Find the third table that columns of the same name may all refer to, and if there is one, doubt those."""
+        name = table.names[place]
+        if any(finding.target.ends_like(name) for finding in same_names):
+            return []
+        others = [other for other in self._tables if other is not table and other.ends_like(name)]
+        rivals = list(self._by_values(table, place, table.sample(place), others))
+        if rivals:
+            for finding in same_names:
+                finding.doubt = finding.doubt or _SIBLINGS
+                finding.may_be_chance = True
+        return rivals
+
+    def _by_values(self, table: Table, place: int, keys: Sample, others: Sequence[Table]) -> Iterator[Finding]:
+        """Yield the columns of some tables that have a column's values, although no name says so."""
         name, is_text = table.names[place], are_texts(keys)
         is_end = place in usual_ends(table)
         is_named = is_id_name(name) or is_end or (bool(stem_of(name)) and names_role(name))
+        if not others or not (is_text or is_named or is_key_name(name) or self._is_thorough):
+            return
         if table.counts_rows(place) or (place == table.key and table.is_unique and not is_end):
             return
-        if not (is_text or is_named or is_key_name(name) or self._is_thorough):
-            return
-        for other in self._tables:
+        for other in others:
             every_column = is_end or (self._is_thorough and (is_text or is_key_name(name)))
             is_other_type = is_text if other.has_numbers(other.key) else table.has_numbers(place)
             if is_other_type and not every_column:
@@ -168,10 +217,13 @@ class Judge:
                 finding = self._checked(table, place, other, key, Naming.NONE)
                 if not finding.linked or (finding.doubt and not (is_text or is_named or is_key_name(name))):
                     continue  # neither the name nor the values speak for it
+                unnamed = "the name points to no table"
+                if other is not table and other.ends_like(name):
+                    unnamed = "the name is only a part of the table's"
                 if not is_text:
-                    finding.doubt = finding.doubt or "numbers can agree by chance, and the name points to no table"
+                    finding.doubt = finding.doubt or f"numbers can agree by chance, and {unnamed}"
                 elif other is table or not (is_end or (len(keys) > 1 and (is_key or is_id_name(other.names[key])))):
-                    finding.doubt = finding.doubt or "the name points to no table"
+                    finding.doubt = finding.doubt or unnamed
                 yield finding
 
     def _may_be_ids(self, keys: Sample, other: Table, key: int, is_named: bool) -> bool:
@@ -217,8 +269,7 @@ class Judge:
         for finding in clear:
             rival = next(other for other in clear if other is not finding)
             finding.doubt = f"they also fit `{rival.target.names[rival.key]}` of `{rival.target.label}`"
-        # Of the tables that have the values, the one with the fewest others explains them best.
-        found.sort(key=lambda one: (not one.is_complete, len(one.target.values(one.key).ids)))
+        found.sort(key=_rank)
         return found[:TARGETS_MAX]
 
     def _misfits(self, table: Table, place: int, named: Sequence[Table]) -> list[Finding]:
@@ -233,6 +284,14 @@ class Judge:
             finding.doubt = zeros_differ(*pairs[0])
         finding.doubt = finding.doubt or "that does not identify every row"
         return [finding]
+
+
+def _rank(finding: Finding) -> tuple[bool, bool, int]:
+    """Order the targets of a doubt, the best first."""
+    target = finding.target
+    is_alike = target is not finding.table and target.ends_like(finding.table.names[finding.place])
+    # Of the tables that have the values, the one with the fewest others explains them best.
+    return not is_alike, not finding.is_complete, len(target.values(finding.key).ids)
 
 
 def _may_be_amount(table: Table, place: int, other: Table, key: int) -> bool:

@@ -237,6 +237,11 @@ class GraphImport:
                 hint="Import into a new directory, or start over beside what is there with --no-resume.",
             )
 
+    @property
+    def is_resumed(self) -> bool:
+        """Before ``run``, whether an earlier attempt has loaded some rows or all."""
+        return self._done != _Done()
+
     def _unfinished(self) -> list[str]:
         """Return the names of the notes of the unfinished imports that read one of these files."""
         notes: Mapping[str, Any] = self._engine.snapshot().notes

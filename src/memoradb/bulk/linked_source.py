@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from copy import copy
 from functools import partial
 from itertools import chain, groupby
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 
@@ -45,6 +46,8 @@ class LinkedSource(ABC):
         """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
         self.has_guessed = bool(links.undecided)
         """Whether some table was given neither as nodes nor as relationships."""
+        self.has_chosen_links = bool(links.plan or links.guesses or links.foreign_keys)
+        """Whether a plan or an option asks for links, beyond the tables that hold relationships."""
         self._linking: list[object]
         """What the links add to the identity of the import."""
         if links.plan is None:
@@ -72,6 +75,17 @@ class LinkedSource(ABC):
             note(no_effect("--array-delimiter", "no header has :LABEL or a list such as `tags:string[]`"))
         for hint in self.key_hints:
             note(hint)
+
+    @property
+    def headers(self) -> Sequence[Header]:
+        """The completed headers, with one for each foreign key."""
+        return self._headers
+
+    def with_headers(self, headers: Sequence[Header]) -> Self:
+        """Return a source that reads the same files by other headers."""
+        source = copy(self)
+        source._headers = list(headers)
+        return source
 
     @abstractmethod
     def _parts(self, header: Header) -> Iterator[Any]:

@@ -181,6 +181,19 @@ class Doubt(Struct):
     """Whether ``guess_links`` would make it."""
 
 
+class Unlinked(Struct):
+    """A column that is named like a key or holds lists, and has neither a link nor a doubt."""
+
+    table: str
+    """Its label or type."""
+    column: ColumnName
+    reason: str
+    entry: ForeignKey | None = None
+    """The entry that would link it, which may have a placeholder for its target."""
+    nodes: Nodes | None = None
+    """The entry that its target needs, if that has no table."""
+
+
 class Plan(Struct):
     """All that an import of tables does."""
 
@@ -191,6 +204,7 @@ class Plan(Struct):
     relationships: list[Relationships] = []
     foreign_keys: list[ForeignKey] = []
     doubts: list[Doubt] = []
+    unlinked: list[Unlinked] = []
 
     @property
     def tables(self) -> Sequence[Nodes | Relationships]:

@@ -7,7 +7,7 @@ import json
 import os
 import re
 import tomllib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import PurePath
 from typing import Any, Final, TypeVar
@@ -22,7 +22,7 @@ from .databases.addresses import address_of, shown
 from .databases.urls import is_url
 from .file_groups import files_at, split_object
 from .foreign import refuse_url
-from .plan import Doubt, Entry, ForeignKey, Nodes, Plan, Relationships, Settings, TableEntry
+from .plan import Doubt, Entry, ForeignKey, Nodes, Plan, Relationships, Settings, TableEntry, Unlinked
 from .versioned.table_files import TableFile
 from .wording import did_you_mean, shell_word
 
@@ -65,6 +65,7 @@ def save(plan: Plan, path: str, counts: Mapping[Entry, int]) -> None:
         lines += ["", f"# {comment}", f"{section} = ["]
         lines += (f"  {_entry(entry, folder)},  # {counts.get(entry, 0):,}" for entry in entries)
         lines += (_doubt(doubt, folder) for doubt in doubts)
+        lines += _unlinked(plan.unlinked, kind, folder)
         lines.append("]")
     try:
         with open(path, "x", encoding="utf-8", errors="backslashreplace") as file:
@@ -83,6 +84,18 @@ def _doubt(doubt: Doubt, folder: str | None) -> str:
     return f"  # {_entry(doubt.entry, folder)},  # {printable(doubt.evidence, keep='')}"
 
 
+def _unlinked(columns: Iterable[Unlinked], kind: type[Entry], folder: str | None) -> Iterator[str]:
+    """Yield the comments of one section on the columns without a link: the reason, and the lines that would make it."""
+    for column in columns:
+        name = printable(f"`{column.column}` of `{column.table}`", keep="")
+        if kind is Nodes and column.nodes is not None:
+            yield f"  ## {_entry(column.nodes, folder)},  # for a link by {name}"
+        if kind is (Relationships if column.entry is None else ForeignKey):
+            yield f"  ## Not linked: {name}: {printable(column.reason, keep='')}."
+            if column.entry is not None:
+                yield f"  ## {_entry(column.entry, folder)},"
+
+
 def _entry(entry: Entry, folder: str | None) -> str:
     """Write an entry with its paths from a folder. Without one, its files are tables of a database."""
     if isinstance(entry, TableEntry) and folder is not None:
@@ -99,7 +112,7 @@ def _relative(files: list[Any], folder: str) -> list[str]:
     """Return the paths of some files from a folder. All parts of a table are named by their folder, which may grow."""
     if not all(isinstance(file, str) for file in files):
         raise ConfigurationError("A plan names files, so it cannot have a data frame.", hint="Save it as Parquet.")
-    is_versioned = isinstance(files[0], TableFile)
+    is_versioned = bool(files) and isinstance(files[0], TableFile)
     if len(files) > 1 or is_versioned:
         with suppress(MemoraDBError, ValueError):
             parent = files[0].version.root if is_versioned else os.path.commonpath(files)

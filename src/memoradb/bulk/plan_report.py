@@ -12,7 +12,7 @@ from .ids import ANY_SPACE
 from .plan import ColumnNames, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, columns_in, names_in
 
 DOUBTS_MAX: Final = 10
-"""The most doubts that an import reports, unless it is a dry run."""
+"""The most doubts, and the most unlinked columns, that an import reports, unless it is a dry run."""
 
 
 def by_entry(plan: Plan, counts: Mapping[Counted, int]) -> dict[Entry, list[tuple[tuple[str, ...], int]]]:
@@ -47,6 +47,13 @@ def report(plan: Plan, counts: Mapping[Counted, int], is_dry_run: bool) -> Itera
         yield f"{'?':>{width}}  {pattern}  {_origin(doubt.entry, False)}: {doubt.evidence}"
     if len(shown) < len(doubts):
         yield f"{'?':>{width}}  and {len(doubts) - len(shown):,} more, which --dry-run lists"
+    unlinked = plan.unlinked if is_dry_run else plan.unlinked[:DOUBTS_MAX]
+    for column in unlinked:
+        yield f"{'-':>{width}}  {_column(column.column)} of `{column.table}` is not linked: {column.reason}"
+    if len(unlinked) < len(plan.unlinked):
+        yield f"{'-':>{width}}  and {len(plan.unlinked) - len(unlinked):,} more, which --dry-run lists"
+    if any(column.entry for column in unlinked):
+        yield "A saved plan has a line to complete for each such column of nodes."
     if clear := sum(doubt.is_clear for doubt in doubts):
         yield f"The links with a ? are not made. An import with --guess-links makes the clear ones ({clear:,})."
 

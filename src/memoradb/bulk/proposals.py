@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import islice, product
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from . import unlinked
 from .endpoint_labels import edge_list_labels, is_id_name, kind_of
 from .endpoint_names import names_edges
 from .endpoint_values import candidates, holds_measures
 from .evidence import TARGETS_MAX, Finding, Judge
-from .header import Field, Header, Role
+from .header import Header, Role
 from .links import ENDS, PLACEHOLDER, column_name, default_ends, end_option, named_ends, type_for, type_for_column
 from .names import stem_of
 from .plan import ColumnName, Doubt, ForeignKey, Nodes, Plan, Relationships, TableEntry
@@ -61,7 +61,19 @@ class Proposer:
         for table in nodes:
             self._add_links(table, [found for found in findings[table] if found.target not in converted])
             self._explain_edge_list(table)
-        return [pair for table, ends in converted.items() for pair in self._convert(table, ends)]
+        replaced = [pair for table, ends in converted.items() for pair in self._convert(table, ends)]
+        self._list_unlinked(nodes, dict(replaced))
+        return replaced
+
+    def _list_unlinked(self, nodes: Sequence[Table], replaced: Mapping[TableEntry, TableEntry]) -> None:
+        plan = self._plan
+        if len(plan.tables) < 2 and not (self._links.guesses or self._links.is_reviewed):
+            return  # the plan of a single table is not shown, and its import stays quick
+        for table in nodes:
+            plan.unlinked += unlinked.in_nodes(plan, table, nodes, self._judge)
+        headers = {replaced.get(entry, entry): header for header, entry in self._entries.items()}
+        for entry in plan.relationships:
+            plan.unlinked += unlinked.in_relationships(entry, headers[entry])
 
     def _nodes_of(self, table: Table) -> list[Nodes]:
         entries = dict.fromkeys(self._entries[header] for header in table.headers)
@@ -72,7 +84,7 @@ class Proposer:
         names = (*table.header.names, table.space)
         linked = {entry.column for entry in self._plan.foreign_keys if entry.source in names}
         stems = {tuple(stem_of(column)) for column in linked if isinstance(column, str)}
-        places = [place for place, field in enumerate(table.header.fields) if self._may_link(field)]
+        places = [place for place, field in enumerate(table.header.fields) if self._judge.examines(field)]
         found: list[Finding] = []
         for place in sorted(places, key=lambda place: not is_id_name(table.names[place])):
             name = table.names[place]
@@ -83,11 +95,6 @@ class Proposer:
             if is_id_name(name) and any(not finding.doubt for finding in of_column):
                 stems.add(stem)
         return sorted(found, key=lambda finding: finding.place)
-
-    def _may_link(self, field: Field) -> bool:
-        """Return whether to judge a column. A header with types says what it means, unless the user asks for links."""
-        may_be_key = field.role is Role.PROPERTY and not field.array and field.type in (None, "string", "int", "long")
-        return field.is_guessed or (may_be_key and (self._links.guesses or self._links.is_reviewed))
 
     def _choose_key(self, table: Table) -> None:
         """Give a table its own id as its key, so that it gets an index. Being unique, it leaves out no row."""
@@ -110,15 +117,21 @@ class Proposer:
     def _add_links(self, table: Table, findings: list[Finding]) -> None:
         doubtful_ends = list(self._doubtful_ends(table, findings))
         self._plan.doubts += doubtful_ends
-        for finding in findings:
-            name, target = table.names[finding.place], finding.target
-            type = type_for_column(name, target.label)
+        for place in dict.fromkeys(finding.place for finding in findings):
+            finding, *others = (finding for finding in findings if finding.place == place)
+            target = finding.target
+            type = type_for_column(table.names[place], target.label)
             column, key = column_name(table.header, finding.place), self._other_key(target, finding.key)
             entry = ForeignKey(type, table.label, column, target.label, key, finding.nulls)
+            entry.skip_unknown = finding.dangling > 0
             if not finding.doubt and self._links.guesses:
                 self._plan.foreign_keys.append(entry)
             elif not (doubtful_ends and finding.doubt and finding.place in self._pair_of(table)):
-                self._plan.doubts.append(Doubt(entry, finding.evidence, is_clear=not finding.doubt))
+                labels = [other.target.label for other in others if other.is_complete and other.target is not target]
+                evidence = finding.evidence
+                if labels:
+                    evidence += f"; other possible targets: {_listed(labels)}"
+                self._plan.doubts.append(Doubt(entry, evidence, is_clear=not finding.doubt))
 
     # --- tables of relationships
 
@@ -187,7 +200,7 @@ class Proposer:
         return next(iter(likely), ()) or named_ends(table.header) or next((pair.places for pair in pairs), ())
 
     def _doubtful_ends(self, table: Table, findings: list[Finding]) -> Iterator[Doubt]:
-        """Yield the ways in which the rows of a table that has no clear link could be relationships."""
+        """Yield the likeliest way in which the rows of a table that has no clear link could be relationships."""
         others = [other for other in self._tables if other is not table and not names_edges(other.label)]
         if not others or not self._recognition.is_undecided(table) or table.is_keyed:
             return
@@ -199,12 +212,20 @@ class Proposer:
             found = [(one.target, one.key) for one in findings if one.place == place and one.target is not table]
             found = found or [(other, other.key) for other in others if keys and holds_nearly_all(other, keys)]
             targets.append([_End(place, other.label, other, key) for other, key in found[:TARGETS_MAX]])
-        for ends in islice(product(*targets), TARGETS_MAX**2):
-            bad = any(table.unknown(end.place, end.table, end.key) for end in ends)
-            fit = "most rows" if bad else "all rows"
-            evidence = f"{fit} have keys in both columns; if they are relationships, remove their entry of `nodes`"
-            for entry in self._nodes_of(table):
-                yield Doubt(self._relationships(table, entry, ends), evidence)
+        if not all(targets):
+            return
+        starts, stops = targets
+        # Where several tables fit both columns alike, two kinds of things are more often linked than one.
+        ends = starts[0], next((end for end in stops if end.table is not starts[0].table), stops[0])
+        bad = any(table.unknown(end.place, end.table, end.key) for end in ends)
+        fit = "most rows" if bad else "all rows"
+        evidence = f"{fit} have keys in both columns; if they are relationships, remove their entry of `nodes`"
+        if len(starts) > 1 or len(stops) > 1:
+            evidence += f"; check `from` and `to`, since the values fit {_listed(end.label for end in starts + stops)}"
+        for entry in self._nodes_of(table):
+            relationships = self._relationships(table, entry, ends)
+            relationships.skip_unknown = bad
+            yield Doubt(relationships, evidence)
 
     def _explain_edge_list(self, table: Table) -> None:
         """Note why a lone table with two columns that could be endpoints stays nodes."""
@@ -227,3 +248,7 @@ class Proposer:
             fill_in = f"with the right label in place of {PLACEHOLDER}, " if PLACEHOLDER in labels else ""
             way = f"for relationships, {fill_in}add {' '.join(options)}"
         self._note(f"{table.header.where}: the rows stay nodes, since {verdict.doubt}; {way}")
+
+
+def _listed(labels: Iterable[str]) -> str:
+    return ", ".join(f"`{label}`" for label in sorted(set(labels)))

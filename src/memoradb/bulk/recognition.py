@@ -17,6 +17,7 @@ from .edge_lists import judge
 from .endpoint_labels import is_id_name
 from .endpoint_names import Pair, names_edges
 from .endpoint_values import candidates, endpoint_tables, may_link
+from .evidence import Judge
 from .header import Field, Header, Role
 from .ids import ANY_SPACE, zeros_differ
 from .links import (
@@ -35,15 +36,14 @@ from .links import (
 from .names import is_key_name, plain_name, stem_of, words_of
 from .references import (
     Reader,
-    Reference,
     Sample,
     Table,
     are_texts,
     holders_of,
     holds_nearly_all,
     other_keys,
-    reference_of,
     share_keys,
+    usual_ends,
 )
 from .wording import option
 
@@ -63,14 +63,15 @@ class Recognition:
                 spaces.setdefault((id_space(header), header.names), []).append(header)
         self.tables = [Table(group, links.keys, read) for group in spaces.values()]
         self.foreign_keys = [split_foreign_key(given) for given in links.foreign_keys]
-        self.references = cache(self._find_references)
         self.verdict = cache(judge)
         self.unclear_spaces: list[str] = []
         """The id spaces that share keys to which some end refers. Such an end gets ``ANY_SPACE``."""
 
-    def _find_references(self, table: Table) -> dict[int, Reference]:
-        places = [i for i, one in enumerate(table.header.fields) if one.is_guessed]
-        return {i: found for i in places if (found := reference_of(table, i, self.tables))}
+    def _targets(self, table: Table, place: int) -> list[Table]:
+        """Return the tables whose keys a column holds. A dry run must recognise the same, so it is never thorough."""
+        if not table.header.fields[place].is_guessed:
+            return []
+        return Judge(self.tables, is_thorough=False).named_targets(table, place)
 
     def choose_relationships(self) -> list[str]:
         """Turn the headers of the undecided tables that hold relationships into such, and return their types.
@@ -163,10 +164,11 @@ class Recognition:
             return  # that needs a node
         for place in named:
             self._check_zeros(table, place, [other for other in others if other.naming(table.names[place], False)])
-        found = {i: one for i, one in self.references(table).items() if table not in one.tables}
+        targets = {place: self._targets(table, place) for place in named}
+        found = {place: tables for place, tables in targets.items() if tables and table not in tables}
         if len(found) == 2 and table.key in found:
             places = in_direction(table, list(found))
-            self._convert(table, self._ends(table, {place: found[place].tables for place in places}))
+            self._convert(table, self._ends(table, {place: found[place] for place in places}))
 
     def _by_usual_names(self, table: Table) -> None:
         """Choose a table with columns such as ``source`` and ``target`` that hold keys, unless others refer to it."""
@@ -213,9 +215,11 @@ class Recognition:
 
     def _is_referred_to(self, table: Table) -> bool:
         """Return whether another table has a column that is named after this one and holds its keys."""
-        others = [other for other in self.tables if other is not table]
-        naming = [other for other in others if any(table.naming(name, False) for name in other.names)]
-        return any(table in one.tables for other in naming for one in self.references(other).values())
+        for other in self.tables:
+            named = [place for place, name in enumerate(other.names) if table.naming(name, False)]
+            if other is not table and any(table in self._targets(other, place) for place in named):
+                return True
+        return False
 
     def _may_hold_ends(self, table: Table) -> bool:
         """Return whether the relationships that are known so far may refer to a table's rows."""
@@ -267,7 +271,6 @@ class Recognition:
                 if (own := table.place_in(header, place)) is not None:
                     header.fields[own] = field
         self.tables.remove(table)
-        self.references.cache_clear()
 
 
 def _has_third_link(table: Table, named: Sequence[int], others: Sequence[Table]) -> bool:
@@ -282,12 +285,6 @@ def _has_third_link(table: Table, named: Sequence[int], others: Sequence[Table])
 def in_direction(table: Table, places: Sequence[int]) -> list[int]:
     """Return two columns with the start first: the one with a name such as ``from_city``, or else the first."""
     return sorted(places, key=lambda place: _STARTS.isdisjoint(words_of(table.names[place])[:1]))
-
-
-def usual_ends(table: Table) -> Sequence[int]:
-    """Return the columns with the usual names of ends. A bare ``start`` is more often a time or a position."""
-    places = named_ends(table.header)
-    return () if places and plain_name(table.names[places[0]]) == "start" else places
 
 
 def _type_column(table: Table) -> int | None:

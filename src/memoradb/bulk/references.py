@@ -1,4 +1,4 @@
-"""Find the table whose keys a column holds, by the column's name and by a sample of its values.
+"""Read what the names and the values of a table say about its keys. ``evidence`` judges links by this.
 
 A name alone misleads (``start`` may be a time), and so do small integers alone, which nearly every table has as keys.
 """
@@ -18,12 +18,13 @@ import numpy as np
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column
+from memoradb.core.values import Value
 
 from .guessing import NULL_MARKERS, NULLS
 from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role, spread
 from .ids import IdMap, Key, Keys
-from .links import ROW, find_column, id_space, likely_key
-from .names import is_key_name, plain_name, singulars, stem_of
+from .links import ROW, find_column, id_space, likely_key, named_ends
+from .names import is_key_name, plain_name, singulars, stem_of, words_of
 
 Reader = Callable[[Header], Iterator[Any]]
 """Yields the parts of a file."""
@@ -132,11 +133,15 @@ class Table:
         places = {i for i, one in enumerate(self.header.fields) if one.role is Role.PROPERTY}
         return self._first_part(places, is_preview=True)
 
-    def preview(self, place: int) -> list[Key | None]:
-        """Return a column's values in the first rows, as ids. A list is no id."""
+    def first_values(self, place: int) -> list[Value]:
+        """Return a column's values in the first rows, as they would be stored."""
         if (column := self._first_rows.get(str(place))) is None:
             return []
-        values = column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
+        return column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
+
+    def preview(self, place: int) -> list[Key | None]:
+        """Return a column's values in the first rows, as ids. A list is no id."""
+        values = self.first_values(place)
         return Keys.of_texts([None if isinstance(value, list | None) else _as_id(value) for value in values]).listed()
 
     def _seems_unique(self, place: int) -> bool:
@@ -210,6 +215,11 @@ class Table:
         """Whether the key identifies every row."""
         return self.values(self.key).share == 1
 
+    @property
+    def is_nearly_unique(self) -> bool:
+        """Whether the key identifies so many rows that the others are mistakes."""
+        return self.values(self.key).share >= _NEARLY_ALL
+
     def held(self, keys: Collection[Key], place: int | None = None) -> set[Key]:
         """Return those of the keys that the table has in a column, by default its key."""
         values = self.values(self.key if place is None else place)
@@ -250,11 +260,16 @@ class Table:
         return self.is_own_name(self.names[self.key]) or self.header.place(Role.ID) is not None
 
     def _counts_rows(self, place: int) -> bool:
-        """Return whether a column's first values rise by one from row to row."""
+        """Return whether a column's first values rise by one from row to row, and no later value repeats."""
         first, *rest = self.preview(place) or [None]
         if not isinstance(first, int):
             return False
-        return rest == list(range(first + 1, first + 1 + len(rest))) if rest else first in (0, 1)
+        if not rest:
+            return first in (0, 1)
+        if rest != list(range(first + 1, first + 1 + len(rest))):
+            return False
+        # A history that lists all orders in turn, and then again, begins like row numbers.
+        return len(rest) + 1 < PREVIEW_ROWS or not self.values(place).repeats
 
     def numbers_rows(self, place: int) -> bool:
         """Return whether a column counts the rows, or has the numbers from 0 or 1 up to their count in any order."""
@@ -283,36 +298,11 @@ class Table:
         is_same = stem and is_key_name(column) and plain_name(column) == self._plain_names[self.key]
         return Naming.KEY if is_same and not is_own else Naming.NONE
 
-
-@dataclass(frozen=True, slots=True)
-class Reference:
-    """The tables whose keys a column may hold."""
-
-    tables: Sequence[Table]
-    naming: Naming
-
-
-def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference | None:
-    """Return the tables that a column refers to, or None if its name points to none that has its values."""
-    name = table.names[place]
-    namings = {other: other.naming(name, other is table) for other in tables}
-    if not any(namings.values()):
-        return None
-    if place == table.key and table.has_named_key and Naming.LABEL not in namings.values():
-        return None
-    if not (keys := table.sample(place)):
-        return None
-    # Tables of the same kind, such as a sheet for each month, share their keys without referring to each other.
-    is_own_key = place == table.key and not table.header.relationships and table.is_unique
-    least = Naming.KEY if not is_own_key else Naming.LABEL if table.has_named_key else Naming.ENDING
-    for naming in (naming for naming in reversed(Naming) if naming >= least):
-        named = [other for other in tables if namings[other] is naming and (other is not table or place != table.key)]
-        if naming is Naming.KEY and named and table.counts_rows(place):
-            named = [other for other in named if not other.counts_rows(other.key)]
-        if found := [other for other in named if holds_most(other, keys)]:
-            found = [other for other in found if other.is_unique] or found
-            return Reference(found, naming)
-    return None
+    def ends_like(self, column: str) -> bool:
+        """Return whether the label ends as a column's name says, as ``PokemonHabitats`` does for ``habitat_id``."""
+        words = words_of(self.label)
+        stem = "".join(stem_of(column))
+        return any(stem in singulars("".join(words[first:])) for first in range(len(words)))
 
 
 @lru_cache(1)
@@ -334,7 +324,12 @@ def fill_nearly_all_rows(values: Collection[Key], sample: Sample) -> bool:
     Thousands of edges may join thirty nodes. Ten dangling ones are then a quarter of the distinct values, so only the
     number of rows shows that they are few.
     """
-    return sum(sample[value] for value in values) >= _NEARLY_ALL * sample.total()
+    return are_nearly_all(sum(sample[value] for value in values), sample.total())
+
+
+def are_nearly_all(rows: int, total: int) -> bool:
+    """Return whether so few of some rows are left that these do not speak against a link."""
+    return rows >= _NEARLY_ALL * total
 
 
 def _holds_share(table: Table, keys: Sample, place: int | None, share: float) -> bool:
@@ -376,6 +371,12 @@ def share_keys(tables: Sequence[Table], keys: Sample) -> bool:
     """Return whether one of the keys is in several of the tables."""
     held = [table.held(keys) for table in tables]
     return sum(map(len, held)) > len(set[Key]().union(*held))
+
+
+def usual_ends(table: Table) -> Sequence[int]:
+    """Return the columns with the usual names of ends. A bare ``start`` is more often a time or a position."""
+    places = named_ends(table.header)
+    return () if places and plain_name(table.names[places[0]]) == "start" else places
 
 
 def other_keys(table: Table, keys: Sample) -> Iterator[int]:

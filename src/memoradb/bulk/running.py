@@ -17,6 +17,7 @@ from . import plan_report
 from .bad_rows import BadRows
 from .conversion import Converted
 from .graph_import import GraphImport, Imported, Report
+from .link_check import check_links
 from .linked_source import LinkedSource
 from .links import Links
 from .plan import Nodes, Plan, names_in
@@ -57,9 +58,10 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         if linked is None or linked.has_graphs:
             raise ConfigurationError("These files hold a graph, so there is no plan to save. Plans are for tables.")
     tolerance = sys.maxsize if run.is_dry else run.bad_tolerance
+    converted = Converted(source, options)
     job = GraphImport(
         engine,
-        Converted(source, options),
+        converted,
         bad_rows=BadRows(run.bad_rows, tolerance, source.files, linked.key_hints if linked else ()),
         resume=run.resume,
         match=run.match,
@@ -67,12 +69,15 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         is_dry_run=run.is_dry,
         checksum=linked.checksum if linked else str,
     )
+    if linked is not None and not (run.is_dry or job.is_resumed):
+        check_links(engine, linked, converted, run)
     done = job.run()
     notes = [*run.notes, *done.notes]
     if linked is not None:
         plan = linked.plan
         plan.index |= run.save_plan is not None
-        is_obvious = len(plan.tables) < 2 and not (linked.has_guessed or plan.foreign_keys or plan.doubts or run.is_dry)
+        has_remarks = plan.foreign_keys or plan.doubts or plan.unlinked
+        is_obvious = len(plan.tables) < 2 and not (linked.has_guessed or has_remarks or run.is_dry)
         if not (is_obvious or done.resumed):  # an earlier attempt has counted some
             notes = [*plan_report.report(plan, job.counts, run.is_dry), *notes]
         if done.bad_rows and plan.foreign_keys:

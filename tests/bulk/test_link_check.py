@@ -1,0 +1,64 @@
+"""An import whose links exceed the tolerance for bad rows writes nothing, and says how to go on."""
+
+from pathlib import Path
+
+import pytest
+
+from memoradb.bulk import link_check
+from memoradb.core.errors import TooManyBadRows
+
+TABLES = {"films": "id,title\n1,A\n2,B\n", "shows": "id,film_id\n1,1\n2,8\n3,9\n4,2\n5,\n"}
+LINK = "OF=Shows.film_id:Films"
+NODES = (
+    """nodes = [{label = "Film", key = "id", files = "films.csv"}, {label = "Show", key = "id", files = "shows.csv"}]"""
+)
+PLANS = {
+    "a foreign key": 'foreign_keys = [{type = "OF", from = "Show", column = "film_id", to = "Film"}]',
+    "another key": 'foreign_keys = [{type = "OF", from = "Film", column = "title", to = "Show", to_key = "film_id"}]',
+    "a reversed link": 'foreign_keys = [{type = "AT", from = "Show", column = "film_id", to = "Film", reverse = true}]',
+    "a split text": 'foreign_keys = [{type = "OF", from = "Show", column = "film_id", to = "Film", split = ","}]',
+    "two columns": """foreign_keys = [
+        {type = "OF", from = "Show", column = ["id", "film_id"], to = "Film", to_key = ["id", "title"]}]""",
+    "a table": """relationships = [
+        {type = "OF", from = "Show", from_column = "id", to = "Film", to_column = "film_id", files = "shows.csv"}]""",
+}
+
+
+@pytest.fixture(autouse=True)
+def _in_scratch(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name, text in TABLES.items():
+        Path(f"{name}.csv").write_text(text)
+
+
+def is_untouched(db):
+    return not db.execute("MATCH (n) RETURN n").rows and not db._storage.snapshot().notes
+
+
+def test_a_refusal_names_the_tolerance_that_suffices_and_lists_the_bad_rows(db, load):
+    with pytest.raises(TooManyBadRows, match=r"(?s)Nothing was loaded, since 2 rows are bad.*no node '8'") as caught:
+        load(TABLES, foreign_keys=LINK, bad_tolerance=1, bad_rows="bad.csv")
+    assert is_untouched(db) and "bad_tolerance=2" in caught.value.hint
+    assert len(Path("bad.csv").read_text().splitlines()) == 3
+
+
+@pytest.mark.parametrize("links", PLANS)
+@pytest.mark.parametrize("resume", [None, False, True])
+def test_a_plan_is_refused_exactly_if_its_dry_run_exceeds_the_tolerance(db, links, resume):
+    Path("plan.toml").write_text(f"{NODES}\n{PLANS[links]}")
+    counted = db.import_plan("plan.toml", dry_run=True)
+    with pytest.raises(TooManyBadRows, match="Nothing was loaded"):
+        db.import_plan("plan.toml", bad_tolerance=counted.bad_rows - 1, resume=resume)
+    assert is_untouched(db)
+    assert db.import_plan("plan.toml", bad_tolerance=counted.bad_rows, resume=resume) == counted
+
+
+def test_nodes_that_the_database_has_count_as_known(db):
+    db.execute("UNWIND [1, 2, 8, 9] AS id CREATE (:Films {id: id})")
+    assert db.import_csv("shows.csv", foreign_keys=LINK, match={"Films": "Films.id"}).relationships == 4
+
+
+@pytest.mark.parametrize("options", [{}, {"guess_links": True}, {"foreign_keys": "OF=Shows.film_id:New"}])
+def test_files_are_not_read_for_a_check_unless_a_link_can_fail(db, monkeypatch, options):
+    monkeypatch.delattr(link_check, "GraphImport")
+    assert db.import_csv(["films.csv", "shows.csv"], **options).nodes >= 7
