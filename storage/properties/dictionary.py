@@ -30,7 +30,7 @@ from memoradb.core.pieces import HUGE, timed_slices, utf8
 from ..disk.loads import LOADS
 from ..disk.section import Section
 from .pieces import BOUNDED, BULK_BYTES, FILE_BYTES, cuts
-from .string_hashes import BUCKET_SHIFT, Run, StringHashes, bucket_starts
+from .string_hashes import Run, StringHashes, bucket_shift, bucket_starts
 from .string_order import StringOrder
 
 PART: Final = 1 << 13
@@ -229,7 +229,9 @@ class _Lookup:
         else:
             self.codes = dict(zip(strings, range(len(strings)), strict=True))
         self._buckets = list(map(bucket_starts, self._runs))
-        self._views = [(run.data, starts.data) for run, starts in zip(self._runs, self._buckets, strict=True)]
+        self._views = [
+            (run.data, starts.data, bucket_shift(run)) for run, starts in zip(self._runs, self._buckets, strict=True)
+        ]
 
     @property
     def memory_bytes(self) -> int:
@@ -241,8 +243,8 @@ class _Lookup:
             return found
         if self._views:
             least = zlib.crc32(string.encode("utf-8", "surrogatepass")) << 32
-            bucket = least >> BUCKET_SHIFT
-            for view, starts in self._views:
+            for view, starts, shift in self._views:
+                bucket = least >> shift
                 place = bisect_left(view, least, starts[bucket], starts[bucket + 1])
                 while place < len(view) and (code := view[place] - least) < _CODES:
                     if self._strings[code] == string:

@@ -26,8 +26,8 @@ RUN_STRINGS_MAX: Final = 1 << 21
 RUN_GROWTH: Final = 4
 """A new run takes in the one before it, unless that is over this many times as large."""
 
-BUCKET_SHIFT: Final = 50
-"""The bits of an entry above these are its *bucket*. Knowing where each starts saves 14 of a search's 21 steps."""
+BUCKET_ENTRIES: Final = 128
+"""The top bits of an entry are its *bucket*. Knowing where each bucket starts leaves a search about seven steps."""
 
 Run: TypeAlias = NDArray[np.uint64]
 
@@ -67,9 +67,15 @@ class StringHashes:
             yield Section(f"{name}-{number}", {"entries": run}, {"rows": len(run)})
 
 
+def bucket_shift(run: Run) -> int:
+    """Return the number of an entry's bits below its bucket. A short run has few buckets, since they take memory."""
+    return 63 - (len(run) // (2 * BUCKET_ENTRIES + 1)).bit_length()
+
+
 def bucket_starts(run: Run) -> NDArray[np.int32]:
     """Return the place at which each bucket of a run starts, and then its length."""
-    least = np.arange(1 << (64 - BUCKET_SHIFT), dtype=np.uint64) << BUCKET_SHIFT
+    shift = bucket_shift(run)
+    least = np.arange(1 << (64 - shift), dtype=np.uint64) << shift
     return np.append(run.searchsorted(least), len(run)).astype(np.int32)
 
 
