@@ -19,6 +19,7 @@ import memoradb
 from memoradb.server.config import ServerConfig
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.hook import OPTIONS, serving
+from memoradb.server.transport import traffic
 from memoradb.storage.view import IndexKind
 from tests import campaigns
 from tests.server import ways_in
@@ -148,8 +149,10 @@ def opened(tmp_path, has_files):
 
 
 def module_globals():
+    """Leave out the open connections, which include those of other tests' servers. One case counts them instead."""
     modules = [module for name, module in list(sys.modules.items()) if name.startswith("memoradb.")]
-    return {f"{module.__name__}.{name}": value for module in modules for name, value in list(vars(module).items())}
+    found = {f"{module.__name__}.{name}": value for module in modules for name, value in list(vars(module).items())}
+    return {name: value for name, value in found.items() if value is not traffic.connections}
 
 
 def assert_nothing_grows(db, turn_over, roots=dict, may_grow=None, live=LIVE, rounds=ROUNDS):
@@ -271,6 +274,7 @@ def test_connections_and_tokens_come_and_go(tmp_path, monkeypatch):
                     transaction.execute("CREATE (n) DELETE n")
             root.execute(f"DROP TOKEN token{id} FOR root")
 
+    earlier = set(traffic.connections)
     monkeypatch.setattr(memoradb, "open", partial(memoradb.open, history="1KB", durability="relaxed"))
     with serve(path=tmp_path, bolt=True) as served:
         served.database.execute("CREATE USER root SET PASSWORD 'a long password' CHANGE NOT REQUIRED")
@@ -279,6 +283,8 @@ def test_connections_and_tokens_come_and_go(tmp_path, monkeypatch):
             assert_nothing_grows(
                 served.database, turn_over, lambda: {"server": served.server, **module_globals()}, live=3
             )
+        # Each protocol has had three connections for each of ROUNDS.
+        assert len(traffic.connections - earlier) < ROUNDS
 
 
 def test_the_sessions_of_assistants_come_and_go(tmp_path):
