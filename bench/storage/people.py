@@ -81,6 +81,6 @@ def measure(prepared: Path, count: int) -> list[Row]:
     }
     found |= alone(__name__, "memory_of_people", str(folder))
     after_kill = alone(__name__, "memory_of_people", str(folder))
-    found["the same after a kill"] = after_kill["private memory after an update of a text"]
+    found["private memory after a crash and another update"] = after_kill["private memory after an update of a text"]
     shutil.rmtree(folder)
     return [Row(PREFIX + name, size / 1e6, count / 1e6, "a byte for each node", "MB") for name, size in found.items()]

@@ -48,7 +48,7 @@ class Profile(NamedTuple):
 class Rule(OperationResult, Struct):
     """A rule of retention."""
 
-    days: Annotated[int, "Days for which a memory is kept after it was stored or last stated."]
+    days: Annotated[int, "The age in days at which a memory is deleted."]
     importance_below: Annotated[int | None, "It applies only to memories of less importance."] = None
     types: Annotated[list[str] | None, "It applies only to these types."] = None
     space: Annotated[str | None, "It applies only in this space."] = None

@@ -126,7 +126,7 @@ def context(
     words: Annotated[int, "Maximum length of the text in words.", Range(0)] = 500,
     min_fit: Annotated[
         float | None,
-        "Give no matches below this `fit`: 0.25, unless words alone reach that or the task names a speaker.",
+        "Give no matches below this `fit`. If omitted, it is 0.25, and good matches by words or speaker also pass.",
         Range(0, 1),
     ] = None,
     current_project: Current = None,

@@ -88,10 +88,11 @@ def set_retention(
     remove: Annotated[bool, "Remove the rule with these limits instead."] = False,
     dry_run: Annotated[bool, "Only show what would go. Alone, it previews the present rules."] = False,
 ) -> RetentionPreview:
-    """Set a rule that deletes memories some days after they were stored or last stated.
+    """Set a rule that deletes memories once they reach an age in days.
 
     It replaces the rule with the same limits. Deleting begins in the background within a minute, and cannot be undone.
-    `history` is for the whole store, and may be given without a rule.
+    `history` is for the whole store, and may be given without a rule. The manual's page on retention says how age is
+    counted.
     """
     from ..retention import history_setting
     from ..retention.running import Retainer
