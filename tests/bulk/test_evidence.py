@@ -127,6 +127,19 @@ def test_a_column_of_lists_is_listed_with_the_lines_that_link_it(db):
     assert sorted(linked) == [(1, "Comedy"), (1, "Drama"), (2, "Drama")]
 
 
+def test_a_part_of_a_key_is_no_doubt_and_its_line_links_once_it_is_completed(db):
+    teams = {"team_id": ["ATL", "BOS"] * 3, "year": [1, 1, 2, 2, 3, 3]}
+    written({"teams": teams, "salaries": {"amount": [5, 6, 7], "team_id": ["ATL", "BOS", "ATL"], "year": [1, 1, 3]}})
+    done = db.import_csv("in", guess_links=True, save_plan="plan.toml")
+    assert not notes_with("?", done)
+    assert any("`team_id` repeats in `Teams`" in note for note in notes_with("-", done))
+    plan = Path("plan.toml")
+    plan.write_text(re.sub(r"## (?={.*COLUMN)", "", plan.read_text()).replace("COLUMN", "year"))
+    db.import_plan("plan.toml")
+    linked = db.execute("MATCH (s:Salaries)-->(t:Teams) RETURN s.amount, t.mark").rows
+    assert sorted(linked) == [(5, "teams 0"), (6, "teams 1"), (7, "teams 4")]
+
+
 def test_a_doubt_with_unknown_values_loads_as_it_is_written(db):
     written({"films": {"id": [1, 2, 3]}, "shows": {"id": [4, 5, 6, 7], "film_id": [1, 2, 3, 9]}})
     db.import_csv("in", guess_links=True, save_plan="plan.toml")

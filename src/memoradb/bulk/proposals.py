@@ -126,7 +126,11 @@ class Proposer:
             entry.skip_unknown = finding.dangling > 0
             if not finding.doubt and self._links.guesses:
                 self._plan.foreign_keys.append(entry)
-            elif not (doubtful_ends and finding.doubt and finding.place in self._pair_of(table)):
+            elif doubtful_ends and finding.doubt and finding.place in self._pair_of(table):
+                continue
+            elif target.mostly_repeats(finding.key):
+                self._plan.unlinked.append(unlinked.part_of_key(entry, column, column_name(target.header, finding.key)))
+            else:
                 labels = [other.target.label for other in others if other.is_complete and other.target is not target]
                 evidence = finding.evidence
                 if labels:

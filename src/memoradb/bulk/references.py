@@ -220,6 +220,11 @@ class Table:
         """Whether the key identifies so many rows that the others are mistakes."""
         return self.values(self.key).share >= _NEARLY_ALL
 
+    def mostly_repeats(self, place: int) -> bool:
+        """Return whether most rows have the same value in a column as an earlier row."""
+        values = self.values(place)
+        return values.repeats > _MOST * len(values.ids)
+
     def held(self, keys: Collection[Key], place: int | None = None) -> set[Key]:
         """Return those of the keys that the table has in a column, by default its key."""
         values = self.values(self.key if place is None else place)

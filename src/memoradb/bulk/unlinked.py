@@ -5,14 +5,20 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from typing import Final
+
+from msgspec.structs import replace
 
 from .endpoint_labels import suggested_label
 from .evidence import Judge
 from .header import Header, Role
 from .links import PLACEHOLDER, column_name, type_for_column
 from .names import is_key_name, stem_of
-from .plan import ForeignKey, Nodes, Plan, Relationships, Unlinked
+from .plan import ColumnName, ForeignKey, Nodes, Plan, Relationships, Unlinked
 from .references import Naming, Table
+
+_FURTHER_COLUMN: Final = "COLUMN"
+"""Stands for the part of a key that the user must name."""
 
 
 def in_nodes(plan: Plan, table: Table, tables: Sequence[Table], judge: Judge) -> Iterator[Unlinked]:
@@ -20,6 +26,7 @@ def in_nodes(plan: Plan, table: Table, tables: Sequence[Table], judge: Judge) ->
     labels = (*table.header.names, table.space)
     entries = [*plan.foreign_keys, *(doubt.entry for doubt in plan.doubts)]
     linked = [entry.column for entry in entries if isinstance(entry, ForeignKey) and entry.source in labels]
+    linked += (listed.column for listed in plan.unlinked if listed.table == table.label)
     for entry in entries:
         if isinstance(entry, Relationships) and entry.files == list(table.header.files):
             linked += (column for column in (entry.source_column, entry.target_column) if column is not None)
@@ -30,20 +37,39 @@ def in_nodes(plan: Plan, table: Table, tables: Sequence[Table], judge: Judge) ->
             continue
         named = _named_table(field.name, others)
         members = [] if plan.settings.format == "csv" else _members(table, place)
+        label = named.label if named else None
         if members or _holds_lists(table, place):
-            reason = f"it holds lists{' of objects' if members else ''}, which only a plan can link"
-            target = named.label if named else suggested_label(field.name) or PLACEHOLDER
+            yield list_of_values(plan, table.label, column, field.name, label, members)
         elif is_key_name(field.name) and not _is_own_key(plan, table, place, named, judge):
-            reason = _reason(table, place, others, named, judge)
-            target = named.label if named else PLACEHOLDER
-        else:
-            continue
-        entry = ForeignKey(type_for_column(field.name, target), table.label, column, target)
-        if members:
-            entry.each = field.name
-            entry.column = f"{field.name}.{next(filter(is_key_name, members), members[0])}"
-        is_new = target != PLACEHOLDER and all(nodes.label != target for nodes in plan.nodes)
-        yield Unlinked(table.label, column, reason, entry, Nodes(target) if is_new else None)
+            target = label or PLACEHOLDER
+            entry = ForeignKey(type_for_column(field.name, target), table.label, column, target)
+            yield Unlinked(table.label, column, _reason(table, place, others, named, judge), entry)
+
+
+def list_of_values(
+    plan: Plan, label: str, column: ColumnName, name: str, target: str | None, members: Sequence[str] = ()
+) -> Unlinked:
+    """Describe a column of lists, whose objects may have ``members``. Without a target, its name suggests a new one."""
+    target = target or suggested_label(name) or PLACEHOLDER
+    entry = ForeignKey(type_for_column(name, target), label, column, target)
+    if members:
+        entry.each = name
+        entry.column = f"{name}.{next(filter(is_key_name, members), members[0])}"
+    is_new = target != PLACEHOLDER and all(nodes.label != target for nodes in plan.nodes)
+    reason = f"it holds lists{' of objects' if members else ''}, which only a plan can link"
+    return Unlinked(label, column, reason, entry, Nodes(target) if is_new else None)
+
+
+def part_of_key(entry: ForeignKey, column: ColumnName, key: ColumnName) -> Unlinked:
+    """Describe a link to a column that mostly repeats. As it stands, it would make hardly any relationships."""
+    reason = f"`{key}` repeats in `{entry.target}`, so it may be a part of a key of several columns"
+    wider = replace(entry, column=(column, _FURTHER_COLUMN), target_key=(key, _FURTHER_COLUMN))
+    return Unlinked(entry.source, column, reason, wider)
+
+
+def further_key(entry: Relationships, column: ColumnName) -> Unlinked:
+    """Describe a column of a table of relationships that is named like a key."""
+    return Unlinked(entry.type, column, "the rows are relationships, and only nodes can have further links")
 
 
 def in_relationships(entry: Relationships, header: Header) -> Iterator[Unlinked]:
@@ -52,7 +78,7 @@ def in_relationships(entry: Relationships, header: Header) -> Iterator[Unlinked]
     for place, field in enumerate(header.fields):
         column = column_name(header, place)
         if field.role is Role.PROPERTY and is_key_name(field.name) and stem_of(field.name) and column not in ends:
-            yield Unlinked(entry.type, column, "the rows are relationships, and only nodes can have further links")
+            yield further_key(entry, column)
 
 
 def _holds_lists(table: Table, place: int) -> bool:
@@ -84,7 +110,11 @@ def _named_table(name: str, others: Sequence[Table]) -> Table | None:
 
 def _is_own_key(plan: Plan, table: Table, place: int, named: Table | None, judge: Judge) -> bool:
     """Return whether a column is just the key of its table, which needs no link."""
-    if named is not None or place != table.key:
+    if place != table.key:
+        return False
+    if any(entry.target == table.label and entry.target_key is None for entry in plan.foreign_keys):
+        return True
+    if named is not None:
         return False
     column = column_name(table.header, place)
     is_chosen = any(entry.label == table.label and entry.key == column for entry in plan.nodes)

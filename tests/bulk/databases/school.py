@@ -40,7 +40,7 @@ INSERT INTO prefect VALUES (7, 'head');
 JOINS = {
     ("Teacher", "REPORTS_TO"): "teacher s JOIN teacher e ON s.reports_to = e.id",
     ("Course", "HAS_TEACHER_MAIL"): "course s JOIN teacher e ON s.teacher_mail = e.mail",
-    ("Course", "HAS_COURSE"): "course s JOIN course e ON s.follows_code = e.code AND s.follows_year = e.year",
+    ("Course", "HAS_FOLLOWS"): "course s JOIN course e ON s.follows_code = e.code AND s.follows_year = e.year",
     ("Student", "TAKES"): "student s JOIN takes t ON s.id = t.student_id JOIN course e USING (code, year)",
     ("Student", "KNOWS"): "student s JOIN knows ON s.id = a JOIN student e ON e.id = b",
     ("Remark", "HAS_STUDENT"): "remark s JOIN student e ON s.student_id = e.id",

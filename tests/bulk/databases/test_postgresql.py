@@ -119,6 +119,7 @@ def test_a_plan_links_the_items_of_arrays_and_of_json(db, connection, url):
         CREATE TABLE film (id integer PRIMARY KEY, genres text[], crew jsonb);
         INSERT INTO film VALUES (1, '{Drama,NULL,Comedy}', '[{"name": "Ada"}]'), (2, '{Drama}', '[{"name": "Bo"}]');
     """)
+    assert any("`genres` of `Film` is not linked" in note for note in db.import_tables(url, dry_run=True).notes)
     Path("a.toml").write_text("""
         database = "other.db"
         nodes = [{label = "Film", key = "id", table = "film"}, {label = "Genre"}, {label = "Person"}]

@@ -175,6 +175,50 @@ def test_a_join_table_with_a_missing_endpoint_stays_nodes(db):
     assert db.execute("MATCH (k:Knows) RETURN count(*), sum(COUNT { (k)-->() })").rows == [(4, 7)]
 
 
+@pytest.mark.parametrize("key", ["a", "a, b", "b, a"])
+def test_a_primary_key_with_nulls_loses_no_link_in_either_direction(db, key):
+    run_sql(f"""
+        CREATE TABLE kind (id integer PRIMARY KEY);
+        CREATE TABLE thing (a text, b text, kind_id REFERENCES kind, PRIMARY KEY ({key}));
+        CREATE TABLE remark (a text, b text, FOREIGN KEY ({key}) REFERENCES thing);
+        INSERT INTO kind VALUES (1);
+        INSERT INTO thing VALUES (NULL, 'x', 1), (NULL, 'x', 1), ('k', 'x', 1);
+        INSERT INTO remark VALUES ('k', 'x'), (NULL, 'x');
+    """)
+    db.import_tables("shop.db")
+    assert db.execute("MATCH (:Thing)-->(:Kind) RETURN count(*)").value() == 3
+    assert db.execute("MATCH (:Remark)-->(t:Thing) RETURN t.a").rows == [("k",)]
+
+
+def test_two_composite_keys_to_one_table_are_named_after_their_roles(db):
+    run_sql("""
+        CREATE TABLE team (league, no, PRIMARY KEY (league, no));
+        CREATE TABLE game (
+            day, home_league, home_no, away_league, away_no,
+            FOREIGN KEY (home_league, home_no) REFERENCES team, FOREIGN KEY (away_league, away_no) REFERENCES team
+        );
+        INSERT INTO team VALUES ('a', 1), ('a', 2);
+        INSERT INTO game VALUES (1, 'a', 1, 'a', 2);
+    """)
+    db.import_tables("shop.db")
+    assert sorted(db.execute("MATCH ()-[r]->(t) RETURN type(r), t.no").rows) == [("HAS_AWAY", 2), ("HAS_HOME", 1)]
+
+
+def test_a_key_that_is_not_declared_is_listed_with_the_line_that_links_it(db):
+    run_sql("""
+        CREATE TABLE country (code text PRIMARY KEY);
+        CREATE TABLE language (name, land REFERENCES country);
+        CREATE TABLE city (id integer PRIMARY KEY, land, country_id, size);
+        INSERT INTO country VALUES ('se');
+        INSERT INTO city VALUES (1, 'se', 'se', 5);
+    """)
+    notes = db.import_tables("shop.db", save_plan="shop.toml").notes
+    assert [note.split("`")[1] for note in notes if "is not linked" in note] == ["land", "country_id"]
+    Path("shop.toml").write_text(Path("shop.toml").read_text().replace("## {", "{"))
+    db.import_plan("shop.toml")
+    assert db.execute("MATCH (:City)-->(:Country) RETURN count(*)").value() == 2
+
+
 def test_a_locked_file_names_the_cause(db, monkeypatch):
     monkeypatch.setattr(sqlite, "LOCK_SECONDS", 0)
     with closing(sqlite3.connect(run_sql(ORDERS, "shop"))) as writer:

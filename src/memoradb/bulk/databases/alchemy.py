@@ -85,7 +85,8 @@ class AlchemySnapshot:
         with self._explained(name), warnings.catch_warnings():
             # It warns of each type that it does not know, but we take the values as the driver gives them.
             warnings.simplefilter("ignore", sqlalchemy.exc.SAWarning)
-            columns = tuple(column["name"] for column in self._inspector.get_columns(name))
+            types = {column["name"]: column["type"] for column in self._inspector.get_columns(name)}
+            columns = tuple(types)
             if name in self.derived:
                 return Table(name, columns)
             key = tuple(self._inspector.get_pk_constraint(name)["constrained_columns"])
@@ -97,7 +98,8 @@ class AlchemySnapshot:
                 target = f"{one['referred_schema']}.{target}"
             if target not in self._partitions:  # PostgreSQL repeats a foreign key for each partition of its target
                 references.append(Reference(tuple(one["constrained_columns"]), target, tuple(one["referred_columns"])))
-        return Table(name, columns, key, tuple(references))
+        arrays = tuple(column for column in columns if isinstance(types[column], sqlalchemy.ARRAY))
+        return Table(name, columns, key, tuple(references), arrays=arrays)
 
     def count(self, table: str, null_in: Sequence[str] = ()) -> int:
         statement = self._from(table, sqlalchemy.func.count())

@@ -13,6 +13,7 @@ from ..file_groups import label_for
 from ..links import type_for, type_for_column
 from ..plan import ColumnNames, ForeignKey, Nodes, Plan, Relationships
 from .snapshot import Reference, Snapshot, Table
+from .undeclared import undeclared
 
 
 def add_declared(plan: Plan, snapshot: Snapshot, note: Callable[[str], None]) -> None:
@@ -34,6 +35,7 @@ def add_declared(plan: Plan, snapshot: Snapshot, note: Callable[[str], None]) ->
             continue
         plan.nodes.append(Nodes(labels[name], _columns(table.key) if table.key else None, files=[name]))
         plan.foreign_keys += _foreign_keys(table, tables, labels)
+    plan.unlinked += undeclared(plan, tables)
     for text in snapshot.notes:
         note(text)
     if snapshot.derived:
@@ -103,12 +105,23 @@ def _foreign_keys(table: Table, tables: Mapping[str, Table], labels: Mapping[str
     entries: list[ForeignKey] = []
     for reference in table.references:
         target = labels[reference.table]
-        column = reference.columns[0] if len(reference.columns) == 1 else target
+        column = reference.columns[0] if len(reference.columns) == 1 else _role(reference) or target
         # Two keys to one table, such as `player1` and `player2`, would otherwise be indistinguishable.
         type = _unused(type_for_column(column, target), {entry.type for entry in entries if entry.target == target})
         columns = _columns(reference.columns)
         entries.append(ForeignKey(type, labels[table.name], columns, target, _other_key(reference, tables)))
     return entries
+
+
+def _role(reference: Reference) -> str:
+    """Return the prefix by which a foreign key's columns differ from their targets, if there is just one.
+
+    >>> _role(Reference(("year", "home_team_league", "home_team_no"), "team", ("year", "league", "no")))
+    'home_team'
+    """
+    pairs = zip(reference.columns, reference.target_columns, strict=True)
+    prefixes = {own.removesuffix(target) if own.endswith(target) else "" for own, target in pairs if own != target}
+    return prefixes.pop().rstrip("_") if len(prefixes) == 1 else ""
 
 
 def _labels(tables: Iterable[str]) -> dict[str, str]:

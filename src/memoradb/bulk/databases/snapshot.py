@@ -29,10 +29,12 @@ class Table:
     name: str
     columns: tuple[str, ...]
     key: tuple[str, ...] = ()
-    """The columns of the primary key."""
+    """The columns of the primary key, if every row has a value in all of them."""
     references: tuple[Reference, ...] = ()
     encoded: Mapping[str, Encoded] = field(default_factory=dict)
     """The columns whose values the driver does not give in their declared type."""
+    arrays: tuple[str, ...] = ()
+    """The columns that are declared as arrays."""
 
 
 class Snapshot(Protocol):

@@ -20,6 +20,7 @@ from memoradb.core.values import Value
 
 from ..assembly import Assembly
 from ..bad_rows import BadRow
+from ..columns import named
 from ..conversion import mapped
 from ..header import Field, Header, Role, reader_of
 from ..ids import Keys
@@ -110,9 +111,13 @@ class DatabaseSource(LinkedSource):
     def notes(self) -> list[str]:
         mixed: list[str] = []
         for name, origin in self._origins.items():
+            by_kinds: dict[str, list[str]] = {}
             for column, kinds in origin.kinds.items():
                 if len(kinds) > 1:
-                    mixed.append(f"{name}: `{column}` mixes {' and '.join(sorted(kinds))}; each value keeps its type")
+                    by_kinds.setdefault(" and ".join(sorted(kinds)), []).append(column)
+            for kinds, columns in by_kinds.items():
+                verb = "mixes" if len(columns) == 1 else "mix"
+                mixed.append(f"{name}: {named(columns)} {verb} {kinds}; each value keeps its type")
         return [*self._notes, *mixed]
 
     def identity(self) -> list[object]:

@@ -90,7 +90,10 @@ class SqliteSnapshot:
             if kind := _ENCODED.get(declared.partition("(")[0].strip().lower()):
                 encoded[column] = kind
         names = tuple(column for column, _ in columns)
-        return Table(name, names, self._key(name), self._references(name), encoded)
+        key = self._key(name)
+        if key and self.count(name, null_in=key):  # SQLite allows this, and such a key does not identify the rows
+            key = ()
+        return Table(name, names, key, self._references(name), encoded)
 
     def _key(self, table: str) -> tuple[str, ...]:
         return tuple(
