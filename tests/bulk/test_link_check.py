@@ -8,10 +8,14 @@ from memoradb.bulk import link_check
 from memoradb.core.errors import TooManyBadRows
 
 TABLES = {"films": "id,title\n1,A\n2,B\n", "shows": "id,film_id\n1,1\n2,8\n3,9\n4,2\n5,\n"}
+KEYLESS = 'id,film_id,hall\n,1,\n2,1,""\n3,2,east\n'
 LINK = "OF=Shows.film_id:Films"
-NODES = (
-    """nodes = [{label = "Film", key = "id", files = "films.csv"}, {label = "Show", key = "id", files = "shows.csv"}]"""
-)
+NODES = """nodes = [
+    {label = "Film", key = "id", files = "films.csv"},
+    {label = "Show", key = "id", files = "shows.csv"},
+    {label = "Keyless", key = "id", files = "keyless.csv"},
+    {label = "Hall"},
+]"""
 PLANS = {
     "a foreign key": 'foreign_keys = [{type = "OF", from = "Show", column = "film_id", to = "Film"}]',
     "another key": 'foreign_keys = [{type = "OF", from = "Film", column = "title", to = "Show", to_key = "film_id"}]',
@@ -19,6 +23,9 @@ PLANS = {
     "a split text": 'foreign_keys = [{type = "OF", from = "Show", column = "film_id", to = "Film", split = ","}]',
     "two columns": """foreign_keys = [
         {type = "OF", from = "Show", column = ["id", "film_id"], to = "Film", to_key = ["id", "title"]}]""",
+    "rows without a key, where unknown values are expected": """foreign_keys = [
+        {type = "OF", from = "Keyless", column = "film_id", to = "Film", skip_unknown = true}]""",
+    "an empty text for a new label": 'foreign_keys = [{type = "IN", from = "Keyless", column = "hall", to = "Hall"}]',
     "a table": """relationships = [
         {type = "OF", from = "Show", from_column = "id", to = "Film", to_column = "film_id", files = "shows.csv"}]""",
 }
@@ -29,6 +36,7 @@ def _in_scratch(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name, text in TABLES.items():
         Path(f"{name}.csv").write_text(text)
+    Path("keyless.csv").write_text(KEYLESS)
 
 
 def is_untouched(db):
@@ -58,7 +66,27 @@ def test_nodes_that_the_database_has_count_as_known(db):
     assert db.import_csv("shows.csv", foreign_keys=LINK, match={"Films": "Films.id"}).relationships == 4
 
 
-@pytest.mark.parametrize("options", [{}, {"guess_links": True}, {"foreign_keys": "OF=Shows.film_id:New"}])
-def test_files_are_not_read_for_a_check_unless_a_link_can_fail(db, monkeypatch, options):
+@pytest.mark.parametrize("options", [{}, {"guess_links": True}])
+def test_files_are_not_read_for_a_check_unless_a_link_is_made(db, monkeypatch, options):
     monkeypatch.delattr(link_check, "GraphImport")
     assert db.import_csv(["films.csv", "shows.csv"], **options).nodes >= 7
+
+
+@pytest.mark.parametrize("reverse", ["true", "false"])
+@pytest.mark.parametrize(
+    ("column", "target", "cause"),
+    [("film_id", "Film", "the key of `Keyless` is missing"), ("hall", "Hall", "`hall` is an empty text")],
+)
+def test_a_foreign_key_without_an_id_says_which_side_lacks_it(db, column, target, cause, reverse):
+    entry = f'type = "OF", from = "Keyless", column = "{column}", to = "{target}", reverse = {reverse}'
+    Path("plan.toml").write_text(f"{NODES}\nforeign_keys = [{{{entry}}}]")
+    (reason,) = db.import_plan("plan.toml", dry_run=True).reasons
+    assert cause in reason and "`OF`" in reason
+
+
+@pytest.mark.parametrize(("column", "warns"), [("title", True), ("id", False)])
+def test_a_link_that_skips_every_row_gets_a_warning(db, column, warns):
+    entry = f'type = "AT", from = "Film", column = "{column}", to = "Keyless", skip_unknown = true'
+    Path("plan.toml").write_text(f"{NODES}\nforeign_keys = [{{{entry}}}]")
+    (note,) = (note for note in db.import_plan("plan.toml").notes if "skip_unknown" in note)
+    assert ("no row made a link" in note) == warns

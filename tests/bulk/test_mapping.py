@@ -364,12 +364,15 @@ def test_members_keep_their_types(db):
         ('{type = "R", from = "M", each = "cast", column = "cast", to = "M"}', "their members: `cast.id`"),
         ('{type = "R", from = "M", each = "cast", column = "cast.di", to = "M"}', "Did you mean `cast.id`"),
         ('{type = "R", from = "C", column = "n", to = "M"}', "`reverse = true`"),
+        ('{type = "R", from = "C", column = "names", to = "M"}', "is an object, whose members"),
     ],
 )
 def test_a_wrong_entry_is_refused_with_its_line(db, entries, message):
     plan = f'nodes = [{{label = "M", key = "id", @m}}, {{label = "C", @c}}]\nforeign_keys = [\n{entries},\n]'
     with pytest.raises(ArgumentError, match=r"plan\.toml:4: ") as raised:
-        db.import_plan(write_plan("jsonl", plan, m=[{"id": 1, "n": 1, "cast": [{"id": 1}]}], c=[{"id": 1}]))
+        db.import_plan(
+            write_plan("jsonl", plan, m=[{"id": 1, "n": 1, "cast": [{"id": 1}]}], c=[{"names": {"sv": "A"}}])
+        )
     assert message in f"{raised.value.message} {raised.value.hint}"
 
 

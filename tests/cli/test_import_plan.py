@@ -183,7 +183,8 @@ def test_an_import_that_has_changed_is_not_resumed(changed):
 
     refused = memoradb(*strict, "--resume")
     assert refused.exit_code == 1 and "--no-resume" in refused.exception.hint
-    assert "they were added again" in memoradb(*strict).stderr
+    warnings = memoradb(*strict).stderr
+    assert "did not finish" in warnings.splitlines()[0] and "they were added again" in warnings
     assert "already finished" in memoradb(*strict, "--resume").stderr
 
 

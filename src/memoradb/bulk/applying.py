@@ -442,6 +442,9 @@ def _place_in_header(entry: Entry, header: Header, column: ColumnName) -> int:
                 return spellings.index(column)
         if plain_name(column) and plain_name(column) in (plain_names := list(map(plain_name, names))):
             return plain_names.index(plain_name(column))
+        if member := next((name for name in header.columns if is_within(name, column)), None):
+            hint = "A plan reads values and arrays. To link by the names of members, use keys() in MemQL afterwards."
+            raise _error(entry, f"`{column}` is an object, whose members are columns such as `{member}`.", hint)
     hint = did_you_mean(column, list(filter(None, header.columns)), "columns")
     raise _error(entry, f"{header.where} has no column `{column}`.", hint)
 

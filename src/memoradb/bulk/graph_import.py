@@ -38,6 +38,7 @@ from .databases.urls import is_url
 from .fitting import Fitting
 from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys, NestedKeys, combined, shown, zeros_differ
+from .plan import ForeignKey, columns_in
 from .rows import Choice, NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .unindexed import UnindexedValues
@@ -137,6 +138,21 @@ def imported_before(engine: Engine, files: Iterable[str]) -> list[str]:
     return [file for file in files if any(mark in known for mark in _marks_of(file))]
 
 
+def interrupted_before(engine: Engine, files: Iterable[str]) -> list[str]:
+    """Return the files that an import has read which did not finish."""
+    return [file for file in files if _unfinished(engine, {_path_hash(canonical(file) if is_database(file) else file)})]
+
+
+def _unfinished(engine: Engine, paths: set[str]) -> list[str]:
+    """Return the names of the notes of the unfinished imports that read a file with one of these hashed paths."""
+    notes: Mapping[str, Any] = engine.snapshot().notes
+    return [name for name in notes if name.startswith(UNFINISHED_NOTE) and not paths.isdisjoint(notes[name])]
+
+
+def _path_hash(path: str) -> str:
+    return digest(os.fsencode(path if is_url(path) else os.path.abspath(path))).hex()[:16]
+
+
 def _marks_of(file: str) -> list[str]:
     """Return the names of the notes that record a file. People edit workbooks, so a sheet is also known by name."""
     identities = [[canonical(file)] if is_database(file) else file_identity(file)[1:]]
@@ -198,18 +214,17 @@ class GraphImport:
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
         # Another version of a Delta or Iceberg table may share no file with this one.
         roots = {file.version.root for file in source.files if isinstance(file, TableFile)}
-        places = (path if is_url(path) else os.path.abspath(path) for path in (*source.files, *roots))
-        self._paths = {digest(os.fsencode(place)).hex()[:16] for place in places}
+        self._paths = set(map(_path_hash, (*source.files, *roots)))
         self._begin(False if is_dry_run else resume)
 
     def _begin(self, resume: bool | None) -> None:
         note = self._engine.snapshot().notes.get(self._name)
-        if note is None and resume and self._unfinished():
+        if note is None and resume and _unfinished(self._engine, self._paths):
             raise ConfigurationError(
                 "The interrupted import had other options or another plan, or its files have changed.",
                 hint="Import into a new directory, or start over beside what is there with --no-resume.",
             )
-        if note is None and resume is None and self._unfinished():
+        if note is None and resume is None and _unfinished(self._engine, self._paths):
             self._notes.append("warning: an interrupted import had loaded some of these rows; they were added again")
         if note is None or resume is False:
             return
@@ -241,11 +256,6 @@ class GraphImport:
     def is_resumed(self) -> bool:
         """Before ``run``, whether an earlier attempt has loaded some rows or all."""
         return self._done != _Done()
-
-    def _unfinished(self) -> list[str]:
-        """Return the names of the notes of the unfinished imports that read one of these files."""
-        notes: Mapping[str, Any] = self._engine.snapshot().notes
-        return [name for name in notes if name.startswith(UNFINISHED_NOTE) and not self._paths.isdisjoint(notes[name])]
 
     def _commit(self, transaction: Transaction, done: _Done) -> None:
         """Commit some rows together with the progress that they make."""
@@ -311,7 +321,10 @@ class GraphImport:
             for space in sorted(self._match.keys() - self._spaces.keys()):
                 self._notes.append(no_effect("--match", f"no relationship refers to the id space `{space}`"))
         for type, count in self._skipped.items():
-            self._notes.append(f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node")
+            note = f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node"
+            if not resumed and not any(counted.names == (type,) and not counted.is_node for counted in self.counts):
+                note = f"warning: {note}, and no row made a link; check its columns and their order"
+            self._notes.append(note)
         notes = tuple(dict.fromkeys((*self._source.notes, *self._notes, *self._unindexed.notes(), *again)))
         return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
 
@@ -321,7 +334,7 @@ class GraphImport:
         done.checksum = self._checksum()
         with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
             transaction.view.put_note(self._name, done.note())
-            for name in self._unfinished():
+            for name in _unfinished(self._engine, self._paths):
                 transaction.view.put_note(name, None)
             if done.nodes or done.relationships:
                 for mark in marks:
@@ -452,6 +465,10 @@ class GraphImport:
             good = np.flatnonzero(~(wrong | typeless))
             rows = without(rows, {row: self._why(rows, row, sources, targets) for row in left_out})
             sources, targets = sources.take(good), targets.take(good)
+            if isinstance(rows.entry, ForeignKey):
+                self._notes.append(
+                    "A row whose foreign key names no node keeps its own node, and lacks only that link."
+                )
         if not self._done.pending_rows:  # otherwise an earlier attempt has reported them
             self._take_bad(rows.bad)
         self._count(rows, rows.types)
@@ -499,7 +516,7 @@ class GraphImport:
         sides = (rows.starts, sources, "start"), (rows.ends, targets, "end")
         for (_, keys), found, what in sides:
             if found[row] < 0 and keys.take(np.array([row])).blanks()[0]:
-                return f"the {what} is missing"
+                return _why_blank(rows.entry, what)
         for (space, keys), found, what in sides:
             if found[row] == _SEVERAL:
                 return f"several nodes have {_shown(keys, row)} in `{space}`, so it does not say which is the {what}"
@@ -550,6 +567,16 @@ class GraphImport:
     def _take_bad(self, bad: list[BadRow]) -> None:
         self._bad.take(sorted(bad, key=lambda row: row.line))
         self._done.bad, self._done.bad_size = self._bad.count, self._bad.size
+
+
+def _why_blank(entry: object, side: str) -> str:
+    """Explain a relationship without an id for its ``side``, the start or the end."""
+    if not isinstance(entry, ForeignKey):
+        return f"the {side} is missing"
+    if (side == "end") == entry.reverse:
+        return f"the key of `{entry.source}` is missing, so the row gets no `{entry.type}`; choose another key"
+    columns = " + ".join(f"`{column}`" for column in columns_in(entry.column))
+    return f'{columns} is an empty text, which names no node for `{entry.type}`; in a plan, give the link null = [""]'
 
 
 def _label_and_key(place: tuple[str, str] | str) -> tuple[str, str]:

@@ -18,7 +18,6 @@ from .bad_rows import BadRows
 from .graph_import import GraphImport, Imported
 from .header import IGNORED, Header, Role
 from .linked_source import LinkedSource
-from .links import ENDS
 from .rows import NodeRows, RelationshipRows, Source
 
 if TYPE_CHECKING:
@@ -30,7 +29,7 @@ def check_links(engine: Engine, linked: LinkedSource, whole: Source, run: Run) -
 
     ``whole`` is the source as it would be loaded. It is read only for a refusal, to count and report every bad row.
     """
-    if not linked.has_chosen_links or not any(map(_may_dangle, linked.headers)):
+    if not linked.has_chosen_links or not any(header.relationships for header in linked.headers):
         return
     keys = linked.with_headers([_keys_only(header) for header in linked.headers if _is_needed(header)])
     try:
@@ -41,17 +40,10 @@ def check_links(engine: Engine, linked: LinkedSource, whole: Source, run: Run) -
             raise _refusal(counted, run, linked.key_hints) from None
 
 
-def _may_dangle(header: Header) -> bool:
-    """Return whether a table has links that are bad if they name no node. A foreign key's own row always exists."""
-    ends = [field for field in header.all_fields if field.role in ENDS]
-    referring = [field for field in ends if field.selects] or ends
-    return any(not (field.creates_nodes or field.skips_unknown) for field in referring)
-
-
 def _is_needed(header: Header) -> bool:
-    if header.relationships:
-        return _may_dangle(header)
-    return header.first_row_key is not None or any(field.is_key or field.role is Role.ID for field in header.all_fields)
+    if header.relationships or header.first_row_key is not None:
+        return True
+    return any(field.is_key or field.role is Role.ID for field in header.all_fields)
 
 
 def _keys_only(header: Header) -> Header:

@@ -80,8 +80,6 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         is_obvious = len(plan.tables) < 2 and not (linked.has_guessed or has_remarks or run.is_dry)
         if not (is_obvious or done.resumed):  # an earlier attempt has counted some
             notes = [*plan_report.report(plan, job.counts, run.is_dry), *notes]
-        if done.bad_rows and plan.foreign_keys:
-            notes.append("A row whose foreign key names no node keeps its own node, and lacks only that link.")
         if run.save_plan is not None:
             from .plan_file import save
 

@@ -474,10 +474,14 @@ def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
         return
     for file in (repeated := before["files"]):
         click.echo(printable(f"{file} was imported before. Importing it again doubles its rows.", keep=""), err=True)
-    if repeated or (is_default and before.get("has_nodes")):
+    if interrupted := before.get("interrupted"):
+        warning = f"An import of {interrupted[0]} did not finish. Starting over doubles the rows that it loaded."
+        click.echo(printable(f"{warning} If nothing has changed, --resume continues it.", keep=""), err=True)
+    doubles = bool(repeated or interrupted)
+    if doubles or (is_default and before.get("has_nodes")):
         way = f"add --data {shell_word(_unused_beside(place))}, or delete {place} if it holds nothing else"
         click.echo(printable(f"This import adds to what {place} holds. To start over, {way}.", keep=""), err=True)
-    if repeated and sys.stdin.isatty() and sys.stderr.isatty():
+    if doubles and sys.stdin.isatty() and sys.stderr.isatty():
         click.confirm("Import again?", abort=True, err=True)
 
 

@@ -55,10 +55,14 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
     """
     if isinstance(place, Database):
         if operation == "imported_before":
-            from memoradb.bulk.graph_import import imported_before
+            from memoradb.bulk.graph_import import imported_before, interrupted_before
 
-            files = imported_before(place.storage, map(str, arguments["path"]))
-            return {"files": files, "has_nodes": place.storage.snapshot().node_count() > 0}
+            paths = list(map(str, arguments["path"]))
+            return {
+                "files": imported_before(place.storage, paths),
+                "interrupted": interrupted_before(place.storage, paths),
+                "has_nodes": place.storage.snapshot().node_count() > 0,
+            }
         done = _function(place, operation)(**arguments, progress=report)
         return {"rows": done} if isinstance(done, int) else asdict(done)
     with attach(place, "wire", partial(hold, place, create=not operation.startswith("export_"))) as found:
