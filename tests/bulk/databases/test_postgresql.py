@@ -114,6 +114,16 @@ def test_values_and_names_come_in_as_they_are(db, connection, url):
     assert found[6:] == (["a", "b"], "[1,null]", '{"a":[100000000000000000000]}', b"x", "10.0.0.1", "(1,2)")
 
 
+def test_whole_numbers_of_a_numeric_column_divide_as_in_sql(db, connection, url):
+    connection.execute("""
+        CREATE TABLE share (id numeric PRIMARY KEY, part numeric, count numeric(5), long numeric);
+        INSERT INTO share VALUES (1, 97, 3, 9007199254740993), (2, 76.5, 4, NULL);
+    """)
+    db.import_tables(url)
+    found = db.execute("MATCH (n) RETURN n.id, n.part / 2, n.count, n.long ORDER BY n.id").rows
+    assert repr(found) == repr([(1, 48.5, 3, 9007199254740993), (2, 38.25, 4, None)])
+
+
 def test_a_plan_links_the_items_of_arrays_and_of_json(db, connection, url):
     connection.execute("""
         CREATE TABLE film (id integer PRIMARY KEY, genres text[], crew jsonb);

@@ -144,7 +144,7 @@ def test_each_value_keeps_its_type_whatever_the_other_rows_have(db, monkeypatch,
         {"bytes": b"\x07"},
     ).rows[0]
     assert repr(list(map(list, found))) == repr(list(expected))
-    assert "t: `any` mixes bytes and numbers and texts; each value keeps its type" in notes
+    assert "t: `any` mixes bytes and floats and integers and texts; each value keeps its type" in notes
 
 
 def test_a_key_that_names_no_row_is_a_bad_row_that_keeps_its_node(db):
@@ -217,6 +217,13 @@ def test_a_key_that_is_not_declared_is_listed_with_the_line_that_links_it(db):
     Path("shop.toml").write_text(Path("shop.toml").read_text().replace("## {", "{"))
     db.import_plan("shop.toml")
     assert db.execute("MATCH (:City)-->(:Country) RETURN count(*)").value() == 2
+
+
+def test_whole_amounts_are_floats_if_a_scale_is_declared_and_otherwise_get_a_note(db):
+    run_sql("CREATE TABLE t (a DECIMAL(10, 2), b numeric); INSERT INTO t VALUES (5, 5), (5.5, 5.5), (NULL, NULL);")
+    notes = db.import_tables("shop.db").notes
+    assert db.execute("MATCH (n) RETURN sum(n.a / 2)").value() == 5.25
+    assert [note for note in notes if "mix" in note] == ["t: `b` mixes floats and integers; each value keeps its type"]
 
 
 def test_a_locked_file_names_the_cause(db, monkeypatch):

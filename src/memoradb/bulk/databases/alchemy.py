@@ -11,7 +11,7 @@ from memoradb.core.errors import ArgumentError, MissingExtra
 from memoradb.core.extras import extra_hint, import_extra
 
 from ..columns import named
-from .snapshot import Fetch, Reference, Table
+from .snapshot import Encoded, Fetch, Reference, Table
 from .urls import masked, without_password
 
 sqlalchemy: Any = import_extra("sqlalchemy", "sql", "Importing from a database server")
@@ -87,10 +87,11 @@ class AlchemySnapshot:
             warnings.simplefilter("ignore", sqlalchemy.exc.SAWarning)
             types = {column["name"]: column["type"] for column in self._inspector.get_columns(name)}
             columns = tuple(types)
-            if name in self.derived:
-                return Table(name, columns)
-            key = tuple(self._inspector.get_pk_constraint(name)["constrained_columns"])
-            declared = self._inspector.get_foreign_keys(name)
+            key: tuple[str, ...] = ()
+            declared: list[Any] = []
+            if name not in self.derived:
+                key = tuple(self._inspector.get_pk_constraint(name)["constrained_columns"])
+                declared = self._inspector.get_foreign_keys(name)
         references: list[Reference] = []
         for one in declared:
             target = one["referred_table"]
@@ -99,7 +100,10 @@ class AlchemySnapshot:
             if target not in self._partitions:  # PostgreSQL repeats a foreign key for each partition of its target
                 references.append(Reference(tuple(one["constrained_columns"]), target, tuple(one["referred_columns"])))
         arrays = tuple(column for column in columns if isinstance(types[column], sqlalchemy.ARRAY))
-        return Table(name, columns, key, tuple(references), arrays=arrays)
+        encoded: dict[str, Encoded] = {
+            column: "fraction" for column in columns if column not in key and _allows_fractions(types[column])
+        }
+        return Table(name, columns, key, tuple(references), encoded, arrays)
 
     def count(self, table: str, null_in: Sequence[str] = ()) -> int:
         statement = self._from(table, sqlalchemy.func.count())
@@ -146,3 +150,8 @@ class AlchemySnapshot:
                 hint = "What was loaded is kept. Run the import again with --resume."
             # The original error is not chained, since a driver may quote the password.
             raise ArgumentError(f"{what} cannot be read: {cause}.", hint=hint) from None
+
+
+def _allows_fractions(type: Any) -> bool:
+    """Return whether a column's type is a decimal with a scale, or without any limit, as in ``numeric``."""
+    return isinstance(type, sqlalchemy.Numeric) and (type.precision is None or (type.scale or 0) > 0)

@@ -9,8 +9,8 @@ from typing import Any, Literal, Protocol, TypeAlias
 
 Fetch: TypeAlias = Callable[[int], Sequence[tuple[Any, ...]]]
 """Returns at most the given number of further rows, and none at the end."""
-Encoded: TypeAlias = Literal["date", "datetime", "boolean"]
-"""The types that SQLite declares, but stores as text or as integers."""
+Encoded: TypeAlias = Literal["date", "datetime", "boolean", "fraction"]
+"""The types that a database declares, but may give as text or as whole numbers."""
 
 
 @dataclass(frozen=True)

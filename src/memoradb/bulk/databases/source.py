@@ -42,8 +42,8 @@ _FETCH_BYTES: Final = 1 << 16
 _FETCH_GROWTH: Final = 4
 """The factor by which a fetch may exceed the one before it, since the first rows may be untypically small."""
 _KINDS: Final = {
-    int: "numbers",
-    float: "numbers",
+    int: "integers",
+    float: "floats",
     str: "texts",
     bytes: "bytes",
     bool: "booleans",

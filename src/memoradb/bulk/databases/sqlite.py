@@ -7,6 +7,7 @@ one that keeps our snapshot, and those of the host program's connections.
 from __future__ import annotations
 
 import os
+import re
 import sqlite3
 import string
 from collections.abc import Generator, Sequence
@@ -28,6 +29,7 @@ _ENCODED: Final[dict[str, Encoded]] = {
     "bool": "boolean",
     "boolean": "boolean",
 }
+_WITH_SCALE: Final = re.compile(r"(?i)(?:decimal|numeric)\s*\(\s*\d+\s*,\s*[1-9]\d*\s*\)")
 _HINTS: Final = {
     sqlite3.SQLITE_BUSY: "Another program is writing to it. Close that program, or import a backup of the file.",
     sqlite3.SQLITE_NOTADB: "It is encrypted, or no SQLite file. Import a decrypted copy, or give its --format.",
@@ -89,6 +91,8 @@ class SqliteSnapshot:
         for column, declared in columns:
             if kind := _ENCODED.get(declared.partition("(")[0].strip().lower()):
                 encoded[column] = kind
+            elif _WITH_SCALE.fullmatch(declared):
+                encoded[column] = "fraction"
         names = tuple(column for column, _ in columns)
         key = self._key(name)
         if key and self.count(name, null_in=key):  # SQLite allows this, and such a key does not identify the rows

@@ -32,6 +32,9 @@ from .snapshot import Encoded
 _PLAIN: Final = frozenset((NoneType, bool, int, float, str, bytes))
 _TEMPORAL: Final = frozenset((NoneType, datetime.date, datetime.time, datetime.datetime, datetime.timedelta))
 _TEXTS: Final = frozenset((NoneType, str))
+_FLOATS: Final = frozenset((NoneType, float))
+_EXACT_MAX: Final = 1 << 53
+"""A float holds every integer up to this one."""
 _DATE: Final = r"[1-9][0-9]{3}-[0-9]{2}-[0-9]{2}"
 _TIME: Final = r"[ T][0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
 _USUAL: Final = {"date": re.compile(_DATE), "datetime": re.compile(f"{_DATE}(?:{_TIME})?")}
@@ -54,6 +57,8 @@ def column_of(cells: list[Any], encoded: Encoded | None = None) -> Column:
     if encoded == "boolean":
         return lift(list(map(_BOOLEANS.get, cells, cells)))
     types = set(map(type, cells))
+    if encoded == "fraction":
+        return lift(cells if types <= _FLOATS else list(map(_fraction, cells)))
     if encoded is not None:
         if types <= _TEXTS and (column := _usual_temporals(cells, encoded)) is not None:
             return column
@@ -118,6 +123,12 @@ def _temporal(cell: Any, encoded: str) -> Value:
             with suppress(MemoraDBError, ValueError):
                 return parse(cell)
     return cell
+
+
+def _fraction(cell: Any) -> Value:
+    """Make a whole number a float like its neighbours, since MemQL would round its quotients down."""
+    value = _value(cell)
+    return float(value) if type(value) is int and abs(value) <= _EXACT_MAX else value
 
 
 def _tree(cell: Any) -> Value:
