@@ -88,5 +88,11 @@ def test_a_foreign_key_without_an_id_says_which_side_lacks_it(db, column, target
 def test_a_link_that_skips_every_row_gets_a_warning(db, column, warns):
     entry = f'type = "AT", from = "Film", column = "{column}", to = "Keyless", skip_unknown = true'
     Path("plan.toml").write_text(f"{NODES}\nforeign_keys = [{{{entry}}}]")
-    (note,) = (note for note in db.import_plan("plan.toml").notes if "skip_unknown" in note)
-    assert ("no row made a link" in note) == warns
+    assert any("no row made a link" in note for note in db.import_plan("plan.toml").notes) == warns
+
+
+def test_a_link_that_never_matches_is_blamed_instead_of_the_tolerance(db):
+    Path("plan.toml").write_text(f"{NODES}\n{PLANS['another key']}")
+    with pytest.raises(TooManyBadRows) as caught:
+        db.import_plan("plan.toml")
+    assert "plan.toml:7: no row made a link" in caught.value.hint and "tolerance" not in caught.value.hint

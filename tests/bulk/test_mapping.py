@@ -263,6 +263,21 @@ def test_two_entries_of_a_label_share_their_nodes_and_rename_their_columns(db, f
     )
 
 
+def test_only_one_table_of_a_merged_label_needs_the_column_of_a_foreign_key(db, form):
+    plan = """
+        nodes = [
+            {label = "Land", key = "id", columns = ["size"], @sizes},
+            {label = "Land", key = "id", columns = [], @capitals},
+            {label = "City"},
+        ]
+        foreign_keys = [{type = "HAS", from = "Land", column = "capital", to = "City"}]
+    """
+    sizes = [{"id": 1, "size": 5, "parts": [{"name": "north"}]}]
+    done = db.import_plan(write_plan(form, plan, sizes=sizes, capitals=[{"id": 1, "capital": "Oslo"}]))
+    assert db.execute("MATCH (land)-->(city) RETURN land.size, city.id").rows == [(5, "Oslo")]
+    assert not any("`parts` is stored" in note for note in done.notes)
+
+
 def test_merged_rows_that_disagree_or_lack_their_key_are_bad(db, form):
     rows = [{"id": 1, "n": -1}, {"id": 1, "n": -2}, {"id": None, "n": 3}, {"id": 1, "n": -1}]
     plan = write_plan(form, 'nodes = [{label = "P", key = "id", columns = ["n"], @p}]', p=rows)
@@ -365,6 +380,7 @@ def test_members_keep_their_types(db):
         ('{type = "R", from = "M", each = "cast", column = "cast.di", to = "M"}', "Did you mean `cast.id`"),
         ('{type = "R", from = "C", column = "n", to = "M"}', "`reverse = true`"),
         ('{type = "R", from = "C", column = "names", to = "M"}', "is an object, whose members"),
+        ('{type = "R", from = "M", column = "cast.id", to = "M"}', 'add each = "cast"'),
     ],
 )
 def test_a_wrong_entry_is_refused_with_its_line(db, entries, message):

@@ -21,6 +21,8 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   finds tables of relationships, and ``proposals`` foreign keys by their ``evidence``, both over ``references``,
   ``names`` and ``prefixes``. ``applying`` completes headers by it, ``plan_file`` saves it and ``plan_report`` shows it.
   ``unlinked`` lists the columns that it leaves without a link, and ``link_check`` tries its links before loading.
+- Mappings of a plan: ``cells`` derives columns, ``nested_arrays`` reads arrays as rows, and ``merging`` merges rows
+  with equal keys. ``missing_ends`` explains a link without an id. ``databases`` reads relational databases.
 - Endpoints: ``endpoint_names`` pairs columns by name and ``endpoint_values`` checks their values. ``edge_lists``
   handles relationships that come without nodes, and ``csv_headerless`` those without a header.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``

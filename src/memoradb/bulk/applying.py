@@ -230,6 +230,8 @@ class _Applier:
         if not entry.type:
             raise _error(entry, "`type` is empty.", "Give the relationships a type, such as BELONGS_TO.")
         side = _Endpoint(Role.END_ID, entry.target, entry.column, entry.target_key, entry.split)
+        # Merged nodes may take their properties from several tables, of which only some have this link.
+        tables = [table for table in tables if not table.mapping.merges or self._has_column(entry, table)] or tables
         for nodes in tables:
             if key_place(nodes) is None:
                 number_rows(nodes, self._nodes.index(nodes))
@@ -258,13 +260,23 @@ class _Applier:
                 header.fields[place] = replace(table.fields[place], name=name, role=Role.PROPERTY)
             yield header
 
+    def _has_column(self, entry: ForeignKey, table: Header) -> bool:
+        try:
+            if entry.each is None:
+                _places(entry, table, entry.column)
+            else:
+                self._array(entry, entry.each, table)
+        except ArgumentError:
+            return False
+        return True
+
     def _foreign_key_places(self, entry: ForeignKey, table: Header) -> list[int]:
         try:
             return _places(entry, table, entry.column)
         except ArgumentError as error:
             named = set(columns_in(entry.column))
             is_in_target = any(named <= set(other.columns) for other in self._labelled(entry.target))
-            if is_in_target and not named <= set(table.columns):
+            if is_in_target and not any(is_within(str(name), column) for name in named for column in table.columns):
                 error.hint = "`from` is the label whose table has the column. `reverse = true` turns the links around."
             raise
 
@@ -446,6 +458,9 @@ def _place_in_header(entry: Entry, header: Header, column: ColumnName) -> int:
             hint = "A plan reads values and arrays. To link by the names of members, use keys() in MemQL afterwards."
             raise _error(entry, f"`{column}` is an object, whose members are columns such as `{member}`.", hint)
     hint = did_you_mean(column, list(filter(None, header.columns)), "columns")
+    array = next((name for name in header.columns if name and is_within(str(column), name)), None)
+    if array is not None and header.mapping.array is None:
+        hint = f'If `{array}` holds arrays of objects, add each = "{array}".'
     raise _error(entry, f"{header.where} has no column `{column}`.", hint)
 
 

@@ -39,7 +39,7 @@ def flat_object(tree: dict[str, Any], note: Note, kept: dict[str, Any] | None = 
             note(_dotted(key.partition(".")[0]))
             members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note, kept)
         elif type(item) is list and not _is_value(item):
-            note(_as_text(key))
+            note(stored_as_text(key))
             members = {key: dumps(item).decode()}
         if twice := flat.keys() & members.keys():
             raise ArgumentError(f"two members are flattened to `{min(twice)}`")
@@ -67,7 +67,6 @@ def flat_arrays(name: str, array: Any, note: Note) -> Iterator[tuple[str, Any]]:
         for field, inner in zip(kind, array.flatten(), strict=True):
             yield from flat_arrays(f"{name}.{field.name}", inner, note)
     elif _becomes_text(kind):
-        note(_as_text(name))
         texts = [None if tree is None else dumps(tree) for tree in _trees(array, name)]
         yield name, pyarrow.array(texts, pyarrow.large_string())
     else:
@@ -130,7 +129,7 @@ def _trees(array: Any, name: str) -> list[Any]:
 
 def flat_lists(name: str, lists: list[Any], note: Note) -> list[Any]:
     """Replace the lists that hold nulls by their JSON text."""
-    note(_as_text(name))
+    note(stored_as_text(name))
     return [dumps(to_json(items)).decode() if items and None in items else items for items in lists]
 
 
@@ -138,5 +137,6 @@ def _dotted(key: str) -> str:
     return f"the members of `{key}` are stored as `{key}.NAME`"
 
 
-def _as_text(key: str) -> str:
+def stored_as_text(key: str) -> str:
+    """Return the note on a column that becomes JSON text."""
     return f"`{key}` is stored as JSON text where no property can hold it"

@@ -38,7 +38,8 @@ from .databases.urls import is_url
 from .fitting import Fitting
 from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys, NestedKeys, combined, shown, zeros_differ
-from .plan import ForeignKey, columns_in
+from .missing_ends import why_blank
+from .plan import Entry, ForeignKey
 from .rows import Choice, NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .unindexed import UnindexedValues
@@ -211,6 +212,8 @@ class GraphImport:
         self._notes: list[str] = []
         self._skipped = Counter[str]()
         """By type, the rows that name no node where the plan expects that."""
+        self._unmatched: dict[Entry, None] = {}
+        """The entries of a plan file of which some row names no node."""
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
         # Another version of a Delta or Iceberg table may share no file with this one.
         roots = {file.version.root for file in source.files if isinstance(file, TableFile)}
@@ -321,12 +324,20 @@ class GraphImport:
             for space in sorted(self._match.keys() - self._spaces.keys()):
                 self._notes.append(no_effect("--match", f"no relationship refers to the id space `{space}`"))
         for type, count in self._skipped.items():
-            note = f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node"
-            if not resumed and not any(counted.names == (type,) and not counted.is_node for counted in self.counts):
-                note = f"warning: {note}, and no row made a link; check its columns and their order"
-            self._notes.append(note)
+            self._notes.append(f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node")
+        if not resumed:
+            self._notes += (f"warning: {text}" for text in self.misdirected_links())
         notes = tuple(dict.fromkeys((*self._source.notes, *self._notes, *self._unindexed.notes(), *again)))
         return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
+
+    def misdirected_links(self) -> list[str]:
+        """Describe the entries of a plan file that have rows, but none that names its nodes."""
+        linked = {counted.entry for counted in self.counts}
+        return [
+            f"{entry.at}: no row made a link; check the columns, their order, and whether the link needs `to_key`"
+            for entry in self._unmatched
+            if entry not in linked
+        ]
 
     def _finish(self, marks: list[str]) -> None:
         done = self._done
@@ -445,6 +456,8 @@ class GraphImport:
         rows = storable(rows)
         sources, targets = (self._ends(space, keys) for space, keys in (rows.starts, rows.ends))
         self._hold_keys()  # ``match`` may have added some
+        if isinstance(rows.entry, Entry) and rows.entry.at and ((sources < 0) | (targets < 0)).any():
+            self._unmatched[rows.entry] = None
         skips_start, skips_end = rows.skips_unknown
         if skips_start or skips_end:
             is_skipped = ((sources == -1) & skips_start) | ((targets == -1) & skips_end)
@@ -516,7 +529,7 @@ class GraphImport:
         sides = (rows.starts, sources, "start"), (rows.ends, targets, "end")
         for (_, keys), found, what in sides:
             if found[row] < 0 and keys.take(np.array([row])).blanks()[0]:
-                return _why_blank(rows.entry, what)
+                return why_blank(rows.entry, what)
         for (space, keys), found, what in sides:
             if found[row] == _SEVERAL:
                 return f"several nodes have {_shown(keys, row)} in `{space}`, so it does not say which is the {what}"
@@ -567,16 +580,6 @@ class GraphImport:
     def _take_bad(self, bad: list[BadRow]) -> None:
         self._bad.take(sorted(bad, key=lambda row: row.line))
         self._done.bad, self._done.bad_size = self._bad.count, self._bad.size
-
-
-def _why_blank(entry: object, side: str) -> str:
-    """Explain a relationship without an id for its ``side``, the start or the end."""
-    if not isinstance(entry, ForeignKey):
-        return f"the {side} is missing"
-    if (side == "end") == entry.reverse:
-        return f"the key of `{entry.source}` is missing, so the row gets no `{entry.type}`; choose another key"
-    columns = " + ".join(f"`{column}`" for column in columns_in(entry.column))
-    return f'{columns} is an empty text, which names no node for `{entry.type}`; in a plan, give the link null = [""]'
 
 
 def _label_and_key(place: tuple[str, str] | str) -> tuple[str, str]:

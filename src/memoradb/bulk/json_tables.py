@@ -54,7 +54,8 @@ class JsonTable:
         """Return the header. Unless the table ``is_linked``, it has only the first rows' columns, to save a reading."""
         if self.has_label and not is_linked:
             return Header(self, self.where, [], [], names, relationships, self.where)
-        parts = map(self._rows, self._checked() if is_linked else self._preview)
+        # What is flattened is told when the rows are stored, since a plan may leave it out.
+        parts = (self._rows(part, lambda _: None) for part in (self._checked() if is_linked else self._preview))
         found = dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row)
         columns = list(islice((name for name in found if key_fault(name) is None), _COLUMNS_MAX))
         fields = [Field(name, is_guessed=is_linked) for name in columns]
@@ -64,9 +65,10 @@ class JsonTable:
         """Yield the parts."""
         listed, id_property = set(header.columns), self.options.id_property
         assembly = Assembly(header, id_property=None if id_property in listed else id_property)
-        nested = {name for name, one in zip(header.columns, header.fields, strict=True) if one.keeps_nesting}
+        fields = zip(header.columns, header.fields, strict=True)
+        nested = {name for name, one in fields if one.keeps_nesting or one.role is Role.IGNORE}
         for part in self._preview if header.is_preview else self._checked():
-            lines, rows, bad = self._rows(part, nested)
+            lines, rows, bad = self._rows(part, self.note, nested)
             for first, stop, found in column_runs(rows, 0, len(rows)):
                 columns, keys, choices = {}, {}, {}
                 for i, (name, one) in enumerate(zip(header.columns, header.fields, strict=True)):
@@ -112,7 +114,7 @@ class JsonTable:
             yield part
 
     def _rows(
-        self, part: Records, nested: Collection[str] = ()
+        self, part: Records, note: Note, nested: Collection[str] = ()
     ) -> tuple[list[tuple[int, bytes]], list[dict[str, Value]], list[BadRow]]:
         """Return the line and text of each good record, its properties, and the bad records.
 
@@ -128,7 +130,7 @@ class JsonTable:
                 kept = None
                 if not _NESTED.isdisjoint(map(type, tree.values())):
                     kept = dict.fromkeys(nested) if nested else None
-                    tree = flat_object(tree, self.note, kept)
+                    tree = flat_object(tree, note, kept)
                 row = properties_of(self.options.cleaned_members(tree))
                 rows.append(row if kept is None else kept | row)
                 lines.append((line, raw))

@@ -33,11 +33,12 @@ def check_links(engine: Engine, linked: LinkedSource, whole: Source, run: Run) -
         return
     keys = linked.with_headers([_keys_only(header) for header in linked.headers if _is_needed(header)])
     try:
-        _dry_run(engine, keys, BadRows(None, run.bad_tolerance), run)
+        _dry_run(engine, keys, BadRows(None, run.bad_tolerance), run).run()
     except TooManyBadRows:
-        counted = _dry_run(engine, whole, BadRows(run.bad_rows, sys.maxsize, whole.files), run)
+        job = _dry_run(engine, whole, BadRows(run.bad_rows, sys.maxsize, whole.files), run)
+        counted = job.run()
         if counted.bad_rows > run.bad_tolerance:
-            raise _refusal(counted, run, linked.key_hints) from None
+            raise _refusal(counted, run, linked.key_hints or job.misdirected_links()) from None
 
 
 def _is_needed(header: Header) -> bool:
@@ -51,8 +52,8 @@ def _keys_only(header: Header) -> Header:
     return replace(header, fields=fields)
 
 
-def _dry_run(engine: Engine, source: Source | LinkedSource, bad_rows: BadRows, run: Run) -> Imported:
-    return GraphImport(engine, _Unidentified(source), bad_rows=bad_rows, match=run.match, is_dry_run=True).run()
+def _dry_run(engine: Engine, source: Source | LinkedSource, bad_rows: BadRows, run: Run) -> GraphImport:
+    return GraphImport(engine, _Unidentified(source), bad_rows=bad_rows, match=run.match, is_dry_run=True)
 
 
 class _Unidentified:

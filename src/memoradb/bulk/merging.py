@@ -161,8 +161,8 @@ def _reasons(rows: NodeRows, part: _Part) -> dict[int, str]:
             value = id_text(columns[name].item(row))
             reasons.setdefault(
                 row,
-                f"`{name}` of `{rows.space}` differs from an earlier row with the same key, whose value is kept: "
-                f"the key {shown(rows.keys.key(row))} has {value!r} here",
+                f"`{name}` of `{rows.space}` differs from an earlier row with the same key, whose node keeps its value "
+                f"and gets this row's links: the key {shown(rows.keys.key(row))} has {value!r} here",
             )
     return reasons
 

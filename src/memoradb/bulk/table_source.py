@@ -24,7 +24,7 @@ from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import open_file
 from .file_groups import paths_of
-from .flattening import Note, flat_arrays, flat_lists, text_columns
+from .flattening import Note, flat_arrays, flat_lists, stored_as_text, text_columns
 from .frames import table_of
 from .header import PREVIEW_ROWS, Field, Header, Role, is_annotated, parse_headers, reader_of
 from .identity import file_identity, table_identity
@@ -196,6 +196,8 @@ def _part(
             keys[i] = _readable(partial(Keys.of_arrow, separator=field.early_split), array, field, wrong)
         else:
             columns[i] = _property(field, array, wrong, array_delimiter)
+            if batch.schema.names[i] in json_columns:
+                note(stored_as_text(batch.schema.names[i]))
             is_flattened = field.type is None and not field.keeps_nesting
             if is_flattened and hasattr(array, "value_lengths") and array.flatten().null_count:
                 columns[i] = ListColumn(flat_lists(field.name, columns[i].values(), note))
