@@ -72,7 +72,8 @@ class Visitor:
         if place is None or place in self._seen:
             return
         self._seen.add(place)
-        if (zlib.crc32(repr(place).encode()) + campaigns.SOAK_SEED) % self._stride == 0:
+        is_sampled = (zlib.crc32(repr(place).encode()) + campaigns.SOAK_SEED) % self._stride == 0
+        if is_sampled or not self.count:  # some seeds sample none of the few places of a client
             self.count += 1
             self.latest = where(frame)
             if self.act():

@@ -192,6 +192,9 @@ async def _uses_every_memory_tool(client: Any) -> None:
     first, second = [await call(client, "remind", prompt="Who grows medlars?", session="1") for _ in range(2)]
     assert id in first["hookSpecificOutput"]["additionalContext"]
     assert second == await call(client, "remind") == {}
+    # This tool reports no errors, so only its result shows that it still takes the released name.
+    assert id in str(await call(client, "remind", prompt="Who grows medlars?", min_fit=0))
+    assert await call(client, "remind", prompt="Who grows medlars?", unknown=0) == {}
     await call(client, "forget_memory", ids=[id])
     (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
     assert message.content.text == "Nothing is remembered about this."
