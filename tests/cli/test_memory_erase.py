@@ -1,6 +1,5 @@
 """``memoradb memory erase``, and erasing in the review."""
 
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -8,6 +7,7 @@ import pytest
 from memoradb import open as open_database
 from tests.cli.command import memoradb
 from tests.cli.importing import bring, current
+from tests.repositories import a_repository
 
 
 @pytest.fixture(autouse=True)
@@ -62,7 +62,7 @@ def test_an_empty_space_is_no_error(db):
 
 
 def test_a_dot_is_the_project_of_this_folder(db, tmp_path):
-    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    a_repository(tmp_path)
     run("store", "The shop is deployed on Tuesdays.", "--project", ".")
     run("store", "The hedge is cut in March.", "--project", "garden")
     assert "Memories to erase: 1\n" in run("erase", "--project", ".", "--dry-run").output
