@@ -91,6 +91,8 @@ FAULTS: Final = (
     Fault("ConstraintVerificationFailed", _RUN, "PropertyTypeConstraintViolated", "22N78"),
     Fault("ConstraintVerificationFailed", _RUN, "UniqueConstraintViolated", "22N79"),
     Fault("ProcedureError", _RUN, "ProcedureCallFailed", "52N37"),
+    # The host program.
+    Fault("TransactionError", _RUN, "ReentrantCall", "25N00"),
 )
 """All error conditions defined by the openCypher TCK or by MemoraDB."""
 

@@ -214,6 +214,7 @@ def refusal(interrupted: str) -> TransactionError:
         f"The database was called in the middle of {interrupted}. The call had no effect.",
         hint="The caller is usually a finalizer (`__del__`, `weakref.finalize`, or the `finally` of an abandoned "
         "generator) or a signal handler. Let it put the work into a `queue.SimpleQueue`, and do that work elsewhere.",
+        kind="TransactionError",
         detail="ReentrantCall",
     )
 
