@@ -15,6 +15,7 @@ from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.version import OLDEST_PEER, is_older
 from memoradb.server.hook.events import parse
+from memoradb.sharing import older_imports
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import stop
 from tests.cli.command import memoradb as cli
@@ -22,7 +23,7 @@ from tests.end_to_end.processes import Ports, served
 from tests.released.running import LAST_RELEASE, RELEASE_0_7, RELEASES, release_environment, release_process
 from tests.waiting import eventually
 
-FALLBACKS: dict[str, tuple[int, int, int]] = {}
+FALLBACKS = {"sharing/older_imports.py": older_imports.RELEASE}
 """The modules with code that serves only an older peer, and the first release that does not need it."""
 ORJSON = "from msgspec.json import decode as loads, encode as dumps"
 TOO_OLD = r"it is MemoraDB 0\.7\.0, but this one \(.*\) needs .* or later"

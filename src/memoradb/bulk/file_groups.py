@@ -98,12 +98,7 @@ def files_at(path: str, reads_tables: bool = True) -> list[str]:
         return [path] if book[1] else sheet_paths(path)
     if isinstance(path, TableFile) or split_object(path):
         return [path]
-    matches = [path]
-    if not split_archive(path) and not os.path.lexists(path):
-        matches = _matches(path) or matches
-    found = {file for match in matches for file in _files_in(match)}
-    if reads_tables and _may_be_table(path):
-        found = set(current_files(DISK, path, matches, found))
+    matches, found = _expand(path, reads_tables)
     if found == {path}:
         if not _is_archived(path):
             refuse_ending(path, ending_of(path))
@@ -118,6 +113,23 @@ def files_at(path: str, reads_tables: bool = True) -> list[str]:
     if book := next((file for file in found if file.lower().endswith(ENDINGS)), None):
         raise ArgumentError(f"{path} holds the workbook {book}.", hint="Name each file, and unpack archives first.")
     return sorted(found, key=part_order)
+
+
+def covers_versioned_table(path: str) -> bool:
+    """Return whether a file, folder or pattern covers files of a Delta or Iceberg table."""
+    _, files = _expand(path, reads_tables=True)
+    return any(isinstance(file, TableFile) for file in files)
+
+
+def _expand(path: str, reads_tables: bool) -> tuple[list[str], set[str]]:
+    """Return the files and folders that a path or pattern names, and the data files in these."""
+    matches = [path]
+    if not split_archive(path) and not os.path.lexists(path):
+        matches = _matches(path) or matches
+    found = {file for match in matches for file in _files_in(match)}
+    if reads_tables and _may_be_table(path):
+        found = set(current_files(DISK, path, matches, found))
+    return matches, found
 
 
 def _files_in(path: str) -> Collection[str]:

@@ -25,6 +25,7 @@ from memoradb.database import Database
 
 from .attach import attach
 from .greeting import TICK_SECONDS
+from .older_imports import check_import
 from .open import hold
 
 if TYPE_CHECKING:
@@ -125,6 +126,7 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
         if error := holder.silence(since):
             raise error
 
+    check_import(holder.holder, operation, arguments)
     plain = {
         name: value if name == "parameters" else json.loads(json.dumps(value, default=_for_holder))
         for name, value in arguments.items()
