@@ -55,6 +55,18 @@ def test_a_program_loads_and_describes_itself(name, helps):
     assert not failure and text.strip()
 
 
+WITHOUT_EXTRAS = """
+import pathlib, sys
+sys.modules.update(dict.fromkeys(("deltalake", "pyiceberg", "sqlalchemy", "sqlglot")))  # importing them now fails
+from bench.engine.adapters.memoradb import Adapter
+Adapter(pathlib.Path())
+"""
+
+
+def test_the_engine_benchmark_needs_no_extra_that_the_peers_environment_lacks():
+    run(sys.executable, "-c", WITHOUT_EXTRAS, cwd=ROOT, env=environment())
+
+
 @pytest.mark.parametrize("path", sorted(saved.RESULTS.glob("*.json")), ids=lambda path: path.stem)
 def test_results_are_as_their_command_wrote_them(path):
     body = saved.load(path)

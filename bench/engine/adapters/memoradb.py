@@ -14,6 +14,8 @@ from .queries import CYPHER, EDGES, NODES
 
 PACKAGES = ("core", "grammar", "storage", "memql", "bulk", "result", "database")
 """The packages that an embedded database imports lazily. They are imported up front so that no timing includes it."""
+NEEDING_EXTRAS = (".lower.", ".alchemy")
+"""Parts of the names of modules that need a library which the peers' environment lacks."""
 
 
 class Adapter(Engine):
@@ -23,7 +25,7 @@ class Adapter(Engine):
     def __init__(self, path: Path) -> None:
         super().__init__(path)
         for module in pkgutil.walk_packages(memoradb.__path__, "memoradb."):
-            if module.name.split(".")[1] in PACKAGES and ".lower." not in module.name:  # it needs an extra
+            if module.name.split(".")[1] in PACKAGES and not any(part in module.name for part in NEEDING_EXTRAS):
                 importlib.import_module(module.name)
 
     def load(self, data: Path) -> None:
