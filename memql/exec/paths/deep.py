@@ -287,10 +287,11 @@ class Descent:
 
     def close(self) -> Descent:
         """Build the columns of the steps."""
-        lengths, nodes, relationships, self.states = zip(*self.steps, strict=True) if self.steps else ((),) * 4
-        self.length = np.array(lengths, np.int64)
-        self.node = np.array(nodes, np.int64)
-        self._relationship = np.array(relationships, np.int64)
+        # `zip(*steps)` would keep an iterator for each step alive, which sets off full garbage collections.
+        self.length = np.array([step[0] for step in self.steps], np.int64)
+        self.node = np.array([step[1] for step in self.steps], np.int64)
+        self._relationship = np.array([step[2] for step in self.steps], np.int64)
+        self.states = [step[3] for step in self.steps]
         return self
 
     def relationships(self, positions: Sequence[int]) -> IntArray:
