@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from .columns import BoolArray, ListColumn
+from .columns import BoolArray, Column, ListColumn
 from .values import Value
 
 
@@ -17,6 +17,10 @@ class TextColumn(ListColumn):
     def __init__(self, items: list[Value], lengths: NDArray[np.int32], text: memoryview) -> None:
         super().__init__(items)
         self.lengths, self.text = lengths, text
+
+    def slice(self, start: int, stop: int) -> Column:
+        """Return some rows. All rows keep their encoded text, since an import usually commits a part in one piece."""
+        return self if start == 0 and stop >= len(self) else super().slice(start, stop)
 
     def nulls(self) -> BoolArray | None:
         mask = self.lengths < 0

@@ -13,7 +13,9 @@ import memoradb
 from memoradb.bulk import fitting
 from memoradb.bulk.graph_import import GraphImport
 from memoradb.cli.main import commands
+from memoradb.core import serde
 from memoradb.core.errors import DiskFull, MemoryLimitExceeded, ReadOnlyDatabase
+from memoradb.core.text_column import TextColumn
 from memoradb.database import open_here
 from memoradb.storage.engine import Engine
 
@@ -118,3 +120,17 @@ def test_commands_obey_the_setting(tmp_path, files, command: str) -> None:
     refused = CliRunner().invoke(commands, words, env={"MEMORADB_MEMORY_LIMIT": "100"})
     assert isinstance(refused.exception, MemoryLimitExceeded)
     assert CliRunner().invoke(commands, words, env={"MEMORADB_MEMORY_LIMIT": "50MB"}).exit_code == 0
+
+
+def test_a_part_that_fits_reaches_the_log_with_the_encoded_text_of_its_file(tmp_path, monkeypatch) -> None:
+    pyarrow = pytest.importorskip("pyarrow")
+    parquet = pytest.importorskip("pyarrow.parquet")
+    path = tmp_path / "rows.parquet"
+    parquet.write_table(pyarrow.table({"id": range(ROWS), "text": [f"Zoë {i}" for i in range(ROWS)]}), path)
+    encoded = []
+    encode = serde.encode_column
+    monkeypatch.setattr(serde, "encode_column", lambda column: encoded.append(type(column)) or encode(column))
+    with memoradb.open(tmp_path / "db") as db:
+        db.import_parquet(path, label="P", key="id")
+        db.import_parquet(path, type="R", source=("P", "id", "id"), target=("P", "id", "id"))
+        assert encoded.count(TextColumn) == 2
