@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.errors import CorruptionError, DiskFull
+from memoradb.core.errors import CorruptionError, DiskFull, StorageError
 
 from ..disk.data_file import DataFile
 from ..disk.derived import is_derived, report_damage
 from ..disk.reserve import check_room
 from ..disk.section import Section
-from ..disk.vfs import Vfs
+from ..disk.vfs import Vfs, is_denied
 from ..log.groups import GroupState
 from ..log.place import LogPlace
 from .container import EncodedSection, MappedArrays, decode_section
@@ -65,8 +65,8 @@ def write_checkpoint(
         try:
             written = _write_section(vfs, directory, section, changed, rest, cipher, borrows and not is_optional)
             found[written.name] = written
-        except (DiskFull, CorruptionError) as error:
-            if not is_optional:  # an index must not prevent the checkpoint that frees a full disk
+        except StorageError as error:
+            if not (is_optional and _affects_one_file(error)):
                 raise
             report_damage(error)
         rest()
@@ -81,6 +81,15 @@ def write_checkpoint(
     stands = at or place.group(0)
     about = (stands.time_us, stands.transaction, log_bytes, stands.audit.hex(), hashed, at, members)
     return Written(write_manifest(vfs, directory, Manifest(format, number, database, place, files, 0, *about)), found)
+
+
+def _affects_one_file(error: StorageError) -> bool:
+    """Return whether a checkpoint can go on without the derived file that it has failed to write.
+
+    An index must not prevent the checkpoint that frees a full disk. Windows refuses to replace a damaged file for as
+    long as it is mapped, which lasts until a checkpoint no longer has it.
+    """
+    return isinstance(error, (DiskFull, CorruptionError)) or is_denied(error)
 
 
 def _write_section(

@@ -89,6 +89,23 @@ def test_a_store_opens_and_closes_again_and_again(tmp_path, refused):
     assert refused == [] and check(str(tmp_path)).problems == []
 
 
+def test_a_damaged_file_of_an_index_prevents_no_checkpoint(tmp_path, refused, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.index.range_index.STORED_RUN_ROWS_MIN", 1 << 13)
+    with memoradb.open(tmp_path) as db:
+        db.execute("UNWIND range(1, 20000) AS i CREATE (:P {key: i * 7919 % 1000003})")
+        db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.key IS UNIQUE")
+    for file in tmp_path.glob("nodes/index-segment-*.bin"):
+        content = bytearray(file.read_bytes())
+        content[len(content) // 2] ^= 1
+        file.unlink()
+        file.write_bytes(content)
+    for key in (-1, -2):
+        with memoradb.open(tmp_path) as db:
+            db.execute("CREATE (:P {key: $key})", {"key": key})
+            assert db.execute("MATCH (p:P {key: 7919}) RETURN count(p)").value() == 1
+    assert refused and check(str(tmp_path), latest=True).problems == []
+
+
 def test_closing_compresses_a_mostly_empty_segment(tmp_path):
     with memoradb.open(tmp_path) as db:
         for size in (2 << 20, 1):
