@@ -210,7 +210,7 @@ def test_in_a_read_only_home_a_start_says_so_and_no_hook_waits(machine, monkeypa
     assert not machine.hook("UserPromptSubmit", prompt="What is the plan for today?")
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells that a process is stopped")
+@pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")
 def test_a_stopped_holder_is_named(machine):
     program = "import memoradb, sys; db = memoradb.open(sys.argv[1]); print(flush=True); input()"
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}

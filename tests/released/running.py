@@ -46,7 +46,7 @@ def release_environment(release):
 def _unpacked(release):
     """Unpack a release once for all workers and runs, since its first use takes seconds to compile the modules."""
     if sys.platform == "win32":
-        pytest.skip("a release needs symbolic links")
+        pytest.skip("Windows: a release needs symbolic links")
     folder = ROOT / STATE / "releases" / release
     if not folder.exists():
         done = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)

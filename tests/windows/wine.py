@@ -31,7 +31,7 @@ PACKAGES = PYTHON / "Lib" / "site-packages"
 VERSION = "3.11"
 """Python 3.12 crashes Wine 8 in ``platform``, ``os.getppid`` and ``shutil.copy2``."""
 EXTRAS = ("arrow", "documents", "keyring", "objects")
-TOOLS = ("distlib", "hypothesis", "lark", "neo4j", "openpyxl", "pytest", "pytest-timeout", "pytest-xdist")
+TOOLS = ("distlib", "freezegun", "hypothesis", "lark", "neo4j", "openpyxl", "pytest", "pytest-timeout", "pytest-xdist")
 PROGRAMS = {
     "wine": "on Debian: apt install --no-install-recommends wine wine64",
     "ld": "on Debian: apt install binutils",

@@ -12,7 +12,9 @@ import pytest
 
 from memoradb.memory.embed import hashed, scale
 
-downloads = pytest.mark.skipif(not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models")
+downloads = pytest.mark.skipif(
+    not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models, but not under Wine"
+)
 GUIDE_QUESTION = "Who can fix the server that ran out of storage?"
 GUIDE_PASSAGE = "Heron crashed after its disk filled up."
 SAME = scale._ANSWERS | {"Hund?": "a dog barks", GUIDE_QUESTION: GUIDE_PASSAGE}
