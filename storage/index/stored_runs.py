@@ -70,6 +70,11 @@ def _compared(section: Section, source: Source) -> tuple[Run, BitMap] | None:
     agreeing &= source.pending
     if coding is None or (len(slots) - len(agreeing)) * RESORTED_PART > len(slots):
         return None
-    run = StringRun(keys, slots, column.dictionary) if isinstance(column, StringColumn) else Run(keys, slots, coding)
+    if not isinstance(column, StringColumn):
+        run = Run(keys, slots, coding)
+    elif keys[-1] < len(column.dictionary):
+        run = StringRun(keys, slots, column.dictionary)
+    else:  # the dictionary was rebuilt without the last strings, so their outdated entries could not be sorted
+        return None
     run.section = section
     return run, agreeing

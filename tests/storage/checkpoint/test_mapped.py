@@ -16,6 +16,7 @@ from memoradb.storage.checkpoint import files
 from memoradb.storage.checkpoint.container import SEALED_MAGIC, decode_section
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.integrity import inconsistencies
+from memoradb.storage.view import Element
 from tests import campaigns
 from tests.storage.killed import copy_as_if_killed
 
@@ -150,6 +151,21 @@ def test_the_gauge_does_not_depend_on_whether_recovery_or_a_statement_loaded_a_s
         db.storage.checkpointer.stop()
         insert(db, 2)
         assert gauge(db) == pytest.approx(by_statement, rel=0.01)
+
+
+def test_a_stored_run_may_have_strings_that_their_dictionary_has_lost(new):
+    with memoradb.open(new) as db:
+        db.execute("MATCH (p:Person) WHERE p.i < 0 OR p.i > $last REMOVE p.email", {"last": COUNT - 5})
+        db.checkpoint()
+    with memoradb.open(new) as db:  # the index is not loaded, so its run keeps the old codes
+        db.storage.store.column(Element.NODE, "email").rebuild()
+        db.execute("CREATE (:Other {email: 'p1@example.org'})")
+        db.checkpoint()
+    with memoradb.open(new) as db:
+        insert(db, 1)
+        starts = "MATCH (p:Person) WHERE p.email STARTS WITH 'p33@' RETURN p.i"
+        assert db.execute(starts).column("p.i") == [33]
+        assert_like_a_scan(db)
 
 
 def test_what_a_read_loads_counts_against_the_next_write(old):
