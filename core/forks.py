@@ -9,7 +9,7 @@ from typing import Protocol
 from weakref import WeakSet
 
 from . import sections
-from .locks import await_other_holders
+from .locks import admit_other_holders, exclude_other_holders
 
 
 class Open(Protocol):
@@ -75,10 +75,11 @@ def _hold() -> None:
     if sections.local.state.depth:  # a finalizer forks, and this thread may have the locks itself
         return
     _held.resumes = [owner._before_fork() for owner in list(_holdable)]  # pyright: ignore[reportPrivateUsage]
-    await_other_holders()
+    exclude_other_holders()
 
 
 def _resume() -> None:
+    admit_other_holders()
     resumes, _held.resumes = _held.resumes, ()
     for resume in filter(None, resumes):
         resume()

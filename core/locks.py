@@ -6,6 +6,7 @@ is enough for a block without calls, in which neither a handler nor the garbage 
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections.abc import Callable
@@ -19,11 +20,18 @@ SLICE_SECONDS: Final = 0.02
 """Interval at which a thread that waits for a lock lets signal handlers run."""
 
 FORK_POLL_SECONDS: Final = 0.001
-FORK_POLLS_MAX: Final = 1_000
-"""How often a fork looks whether other threads have released their locks. A holder may be waiting for the fork."""
+FORK_WAIT_SECONDS: Final = 1.0
+"""How long a fork waits for other threads to release their locks. A holder may be waiting for the fork."""
 
 _holders: Final[dict[SectionLock, int]] = {}
 """The thread that holds each lock."""
+_takers: Final[set[int]] = set()
+"""The threads that may be about to get a lock. Each enters itself before it looks at ``_forks``."""
+_forks: Final[dict[int, float]] = {}
+"""The thread that is forking, and the time after which others no longer wait for it."""
+
+if hasattr(os, "register_at_fork"):  # a child lacks their threads
+    os.register_at_fork(after_in_child=_takers.clear)
 
 
 class SectionLock:
@@ -39,17 +47,23 @@ class SectionLock:
         CRITICAL.__enter__()
         if _holders.get(self) != (me := threading.get_ident()):
             try:
-                if not self._lock.acquire(False):
-                    self._wait()
+                self._take(me, sections.pause)
             except BaseException:
                 CRITICAL.__exit__()
                 raise
-            _holders[self] = me
         self._depth += 1
 
-    def _wait(self) -> None:
-        while not self._lock.acquire(True, SLICE_SECONDS):
-            sections.pause()
+    def _take(self, me: int, while_waiting: Callable[[], None]) -> None:
+        _takers.add(me)
+        if _forks or not self._lock.acquire(False):
+            while (is_barred := _is_barred(me)) or not self._lock.acquire(True, SLICE_SECONDS):
+                _takers.discard(me)
+                if is_barred:
+                    time.sleep(FORK_POLL_SECONDS)
+                while_waiting()
+                _takers.add(me)
+        _holders[self] = me
+        _takers.discard(me)
 
     def __exit__(self, *_: object) -> None:
         self._depth -= 1
@@ -80,8 +94,7 @@ class SectionCondition(SectionLock):
             timeout = -1 if seconds is None else min(max(seconds, 0), threading.TIMEOUT_MAX)
             return sections.interruptibly(waiter.acquire, True, timeout)
         finally:
-            self._lock.acquire()
-            _holders[self] = threading.get_ident()
+            self._take(threading.get_ident(), lambda: None)
             self._depth = depth
             self._waiters.discard(waiter)
 
@@ -99,9 +112,28 @@ class SectionCondition(SectionLock):
             self._waiters.pop().release()
 
 
-def await_other_holders() -> None:
-    """Wait until no other thread holds a lock, which a forked child would inherit with half changed state."""
-    for _ in range(FORK_POLLS_MAX):
-        if set(_holders.copy().values()) <= {threading.get_ident()}:
+def _is_barred(thread: int) -> bool:
+    """Return whether a thread must wait for another's fork. One that holds a lock goes on, so that it releases it."""
+    is_forking = any(forker != thread and monotonic() < end for forker, end in _forks.copy().items())
+    return is_forking and thread not in _holders.copy().values()
+
+
+def exclude_other_holders() -> None:
+    """Wait until no other thread holds a lock, and let none take one until ``admit_other_holders``.
+
+    A forked child would inherit such a lock, with half changed state.
+    """
+    me = threading.get_ident()
+    end = monotonic() + FORK_WAIT_SECONDS
+    while True:
+        _forks[me] = monotonic() + FORK_WAIT_SECONDS  # another library's fork handler may need a barred thread
+        others = {*_takers.copy(), *_holders.copy().values()} - {me}
+        if not others or monotonic() >= end:
             return
+        admit_other_holders()  # a holder may be waiting for another thread
         time.sleep(FORK_POLL_SECONDS)
+
+
+def admit_other_holders() -> None:
+    """Let other threads take locks again."""
+    _forks.clear()

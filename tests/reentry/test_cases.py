@@ -10,7 +10,7 @@ from itertools import count
 import pytest
 
 import memoradb
-from memoradb.core import builds, sections
+from memoradb.core import builds, forks, locks, sections
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.background.job import Policy
@@ -245,6 +245,40 @@ def test_a_merge_that_ends_before_a_commit_is_published_reaches_the_readers(tmp_
         engine.await_commit(engine.store, committed.position)
         assert engine.snapshot().position == committed.position
         assert [state.delta.count for state in engine.snapshot()._adjacency.values()] == [0]
+
+
+@NEEDS_POSIX
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")
+def test_no_thread_takes_a_lock_between_the_wait_for_holders_and_the_fork(monkeypatch):
+    lock = locks.SectionLock()
+    has_tried = threading.Event()
+    has_forked = threading.Event()
+
+    def hold():
+        with lock:
+            has_tried.set()
+            has_forked.wait()
+
+    def note_try(thread, is_barred=locks._is_barred):
+        if found := is_barred(thread):
+            has_tried.set()
+        return found
+
+    def race():
+        locks.exclude_other_holders()
+        holder.start()
+        has_tried.wait(PATIENCE_SECONDS)
+
+    def work():
+        assert not lock._lock.locked()
+
+    holder = threading.Thread(target=hold)
+    monkeypatch.setattr(locks, "FORK_WAIT_SECONDS", PATIENCE_SECONDS)
+    monkeypatch.setattr(locks, "_is_barred", note_try)
+    monkeypatch.setattr(forks, "exclude_other_holders", race)
+    with forked(work):
+        has_forked.set()
+    holder.join()
 
 
 @NEEDS_POSIX
