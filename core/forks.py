@@ -9,7 +9,7 @@ from typing import Protocol
 from weakref import WeakSet
 
 from . import sections
-from .locks import admit_other_holders, exclude_other_holders
+from .locks import admit_other_holders, exclude_other_holders, forget_takers
 
 
 class Open(Protocol):
@@ -87,6 +87,7 @@ def _resume() -> None:
 
 
 def _replace() -> None:
+    forget_takers()
     _resume()
     # Redirect instead of closing: objects in the child still hold the number and would later close an unrelated file.
     empty = os.open(os.devnull, os.O_RDWR)

@@ -6,7 +6,6 @@ is enough for a block without calls, in which neither a handler nor the garbage 
 
 from __future__ import annotations
 
-import os
 import threading
 import time
 from collections.abc import Callable
@@ -29,9 +28,6 @@ _takers: Final[set[int]] = set()
 """The threads that may be about to get a lock. Each enters itself before it looks at ``_forks``."""
 _forks: Final[dict[int, float]] = {}
 """The thread that is forking, and the time after which others no longer wait for it."""
-
-if hasattr(os, "register_at_fork"):  # a child lacks their threads
-    os.register_at_fork(after_in_child=_takers.clear)
 
 
 class SectionLock:
@@ -137,3 +133,8 @@ def exclude_other_holders() -> None:
 def admit_other_holders() -> None:
     """Let other threads take locks again."""
     _forks.clear()
+
+
+def forget_takers() -> None:
+    """Forget the threads that a forked child lacks, so that its own forks do not wait for them."""
+    _takers.clear()
