@@ -175,12 +175,14 @@ def _interpolated(matrix: NDArray[Any], arguments: NDArray[np.object_]) -> NDArr
     shares = _checked_shares(arguments)
     if shares is None:
         return None
-    last = matrix.shape[1] - 1
-    places = shares * last
+    places = shares * (matrix.shape[1] - 1)
     low = places.astype(np.int64)
-    below, above = _ranked(matrix, low, np.minimum(low + 1, last))
+    below, above = _ranked(matrix, low, np.ceil(places).astype(np.int64))
+    fractions = places - low
     with np.errstate(all="ignore"):  # IEEE: infinities and NaN are values
-        return below + _distances(above, below) * (places - low)
+        distances = _distances(above, below)
+        means = np.where(below == above, below, below * (1 - fractions) + above * fractions)
+        return np.where(np.isfinite(distances), below + distances * fractions, means)
 
 
 KERNELS: Final[dict[str, Kernel]] = {

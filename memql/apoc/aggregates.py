@@ -13,11 +13,11 @@ from memoradb.core.semantics import order_key
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 
 from ..exec.runtime.context import Context
-from ..functions.aggregate import deviation, discrete
+from ..functions.aggregate import deviation, discrete, interpolated
 from ..functions.graph import end_of
 from .declare import Map, function
 from .elements import path_elements
-from .lists import List, distinct, ordered
+from .lists import List, distinct
 
 _SHARES: Final = (0.5, 0.75, 0.9, 0.95, 0.99)
 
@@ -37,12 +37,8 @@ def _percentiles(values: List, shares: Sequence[float | None] = _SHARES) -> List
     return [None if share is None else discrete(values, share) for share in shares]
 
 
-def _median(values: List) -> float | None:
-    numbers = ordered([float(value) for value in paced(values) if type(value) in (int, float)])
-    if not numbers:
-        return None
-    middle = len(numbers) // 2
-    return numbers[middle] if len(numbers) % 2 else (numbers[middle - 1] + numbers[middle]) / 2
+def _median(values: List) -> Value:
+    return interpolated([value for value in paced(values) if type(value) in (int, float)], 0.5)
 
 
 def _slice(values: List, start: int = 0, length: int = -1) -> List:

@@ -72,9 +72,16 @@ def interpolated(values: list[Value], share: Value) -> Value:
         return None
     ordered = _ordered(_numbers(values, "percentileCont"))
     place = _checked_share(share, "percentileCont") * (len(ordered) - 1)
-    low = math.floor(place)
-    high = min(low + 1, len(ordered) - 1)
-    return float(ordered[low] + (ordered[high] - ordered[low]) * (place - low))
+    below = ordered[math.floor(place)]
+    above = ordered[math.ceil(place)]
+    fraction = place - math.floor(place)
+    distance = above - below
+    if math.isfinite(distance):
+        return float(below + distance * fraction)
+    if below == above:
+        return below
+    # A weighted mean needs no distance. It is not the usual way because it rounds equal values, and large integers.
+    return below * (1 - fraction) + above * fraction
 
 
 def discrete(values: list[Value], share: Value) -> Value:

@@ -99,6 +99,10 @@ def _percentile(name: str, values: list[Value], share: Value) -> Value:
     if name == "percentiledisc":
         return ordered[max(0, math.ceil(share * len(ordered)) - 1)]
     place = share * (len(ordered) - 1)
-    below = math.floor(place)
-    above = min(below + 1, len(ordered) - 1)
-    return float(ordered[below] + (ordered[above] - ordered[below]) * (place - below))
+    below, above = ordered[math.floor(place)], ordered[math.ceil(place)]
+    if not (math.isfinite(below) and math.isfinite(above)):
+        return below + above  # an infinity outweighs any number, and opposite ones give NaN
+    fraction = place % 1
+    if math.isinf(above - below):
+        return float(Fraction(below) + (Fraction(above) - Fraction(below)) * Fraction(fraction))
+    return float(below + (above - below) * fraction)

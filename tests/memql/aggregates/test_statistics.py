@@ -3,6 +3,7 @@
 import math
 import random
 import statistics as exact
+from itertools import combinations_with_replacement
 
 import numpy as np
 import pytest
@@ -11,6 +12,7 @@ import memoradb
 from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
+from memoradb.fuzz.oracles.reference import aggregates as reference
 from memoradb.memql.aggregates import statistics
 from memoradb.memql.aggregates.factory import aggregator
 from memoradb.memql.compiled.support import ROWS_MAX
@@ -30,7 +32,8 @@ FINITE = {
     "tiny floats": lambda rng: 1e-200 * rng.random(),
 }
 VALUES = FINITE | {
-    "floats that are not finite": lambda rng: rng.choice([math.nan, math.inf, -math.inf, *[0.5, 2.0] * 9])
+    "floats that are not finite": lambda rng: rng.choice([math.nan, math.inf, -math.inf, *[0.5, 2.0] * 9]),
+    "floats at infinite distances": lambda rng: rng.choice([math.inf, -math.inf, 1e308, -1e308]),
 }
 GROUPS = 12
 
@@ -92,6 +95,26 @@ def test_a_deviation_agrees_with_an_exact_computation(values, count):
     state.update(None, [lift(numbers)], None, count)
     assert same(state.result().item(0), exact.stdev(numbers), 1e-12)
     assert same(deviation(numbers, population=True), exact.pstdev(numbers), 1e-12)
+
+
+@pytest.mark.parametrize("share", [0, 0.3, 0.5, 0.75, 1])
+def test_an_interpolation_beside_infinite_or_huge_values_agrees_with_duckdb(share, monkeypatch):
+    duckdb = pytest.importorskip("duckdb")
+    extremes = [-math.inf, -1e308, 1.0, 2.0, 1e308, 1.7e308, math.inf, math.nan]
+    groups = [list(group) for size in (1, 2, 3) for group in combinations_with_replacement(extremes, size)]
+    with duckdb.connect() as judge:
+        query = f"SELECT quantile_cont(x::DOUBLE, {share}::DOUBLE) FROM (VALUES {{}}) AS t(g, x) GROUP BY g ORDER BY g"
+        rows = ", ".join(f"({number}, '{value}')" for number, group in enumerate(groups) for value in group)
+        expected = pytest.approx([row[0] for row in judge.execute(query.format(rows)).fetchall()], 1e-14, nan_ok=True)
+
+    assert [reference._percentile("percentilecont", group, share) for group in groups] == expected
+    calls = [f"percentileCont(x, {share})", *(["apoc.agg.median(x)"] if share == 0.5 else [])]
+    with memoradb.open(None) as db:
+        for kernel_values_min in (1, math.inf):
+            monkeypatch.setattr(statistics, "KERNEL_VALUES_MIN", kernel_values_min)
+            for call in calls:
+                text = f"UNWIND range(0, size($groups) - 1) AS g UNWIND $groups[g] AS x RETURN g, {call} ORDER BY g"
+                assert [row[1] for row in db.execute(text, {"groups": groups}).rows] == expected
 
 
 def test_rounding_errors_do_not_add_up_in_a_large_group():
