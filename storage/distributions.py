@@ -8,6 +8,7 @@ extrapolated from samples with the estimator of Haas and Stokes (1998).
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from dataclasses import dataclass, field, replace
@@ -71,7 +72,7 @@ class Histogram(Struct, frozen=True):
             return 1.0
         bucket = bisect_left(bounds, key) - 1
         low, high, inside = bounds[bucket][1], bounds[bucket + 1][1], 0.5
-        if isinstance(low, (int, float)) and isinstance(high, (int, float)) and high > low:
+        if isinstance(low, (int, float)) and isinstance(high, (int, float)) and 0 < high - low < math.inf:
             inside = (key[1] - low) / (high - low)
         return (bucket + inside) / (len(bounds) - 1)
 

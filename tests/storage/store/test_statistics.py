@@ -198,6 +198,15 @@ def test_many_distinct_values_are_known_to_a_few_hundredths(seed: int, kind: str
         assert found.range_share(*bounds) == pytest.approx(expected, abs=0.04)
 
 
+@pytest.mark.parametrize("bound", [5.0, 2_995.0, np.inf])
+def test_a_range_is_estimated_beside_infinite_values(bound: float) -> None:
+    items = [-np.inf, *map(float, range(3_000)), np.inf]
+    found = summary_of(lift(items), len(items))
+    below = sum(item < bound for item in items) / len(items)
+    assert found.range_share(None, RangeBound(bound, False)) == pytest.approx(below, abs=0.04)
+    assert found.range_share(RangeBound(bound, True), None) == pytest.approx(1 - below, abs=0.04)
+
+
 def test_heavy_hitters_stand_out_among_many_values() -> None:
     items = [*range(3_000), *[7] * 1_000, *[99] * 500]
     found = summary_of(lift(list(items)), len(items))
