@@ -699,7 +699,8 @@ class PhysicalPlanner:
     def _body(self, body: LogicalNode, required: frozenset[str], context: PlanContext) -> Body:
         """Plan an inner plan that writes."""
         self._expect(effects(body), context.runs)  # each run sees what the earlier ones wrote
-        return update_bodies.plan_body(body, self._catalog, partial(self.plan, required=required, context=context))
+        plan = partial(self.plan, required=required, context=context)
+        return update_bodies.plan_body(body, required, self._catalog, plan)
 
     # --- schema
 

@@ -23,12 +23,13 @@ from ..exec.rows.union import Union
 from ..exec.rows.unwind import Unwind
 from ..exec.rows.value_join import ValueJoin
 from ..exec.runtime.operator import Operator
+from ..exec.runtime.reads import declared_reads
 from ..exec.scans.index_scan import NodeById, NodeIndexSeek
 from ..exec.scans.index_search import NodeIndexSearch
 from ..exec.scans.node_scan import ArgumentScan, NodeScan
 from ..exec.subqueries.apply import Apply, Foreach
 from ..exec.subqueries.independence import Independence
-from ..exec.writes.footprints import TRACEABLE
+from ..exec.writes.footprints import BodyReads, KeyRead
 from ..exec.writes.logged_updates import LoggedUpdates, Step
 from ..exec.writes.merge import Merge
 from ..exec.writes.speculation import Speculation
@@ -38,7 +39,7 @@ from ..plan import nodes
 from ..plan.expr import Call, Expr, ListComprehension, Quantifier, Reduce, Subquery, free_variables, subqueries_in
 from ..plan.expr import children as parts_of
 from ..plan.nodes import LogicalNode
-from ..plan.properties import argument_variables, expressions_of, navigates, own_effects
+from ..plan.properties import ANY, argument_variables, expressions_of, navigates, own_effects
 from ..plan.transform import children
 from .accesses import Places, argument_places, by_clause, chain_of, has_updating_body, inner_places, without_items
 from .catalog import PlanningCatalog
@@ -67,8 +68,10 @@ class _Batched(Struct, frozen=True):
     logged: LoggedUpdates | None
 
 
-def plan_body(body: LogicalNode, catalog: PlanningCatalog, plan: Callable[[LogicalNode], Operator]) -> Body:
-    """Plan an inner plan that writes."""
+def plan_body(
+    body: LogicalNode, returned: frozenset[str], catalog: PlanningCatalog, plan: Callable[[LogicalNode], Operator]
+) -> Body:
+    """Plan an inner plan that writes, of which later clauses read the columns ``returned``."""
     batched = _batched(body) if catalog.enabled("batch_updates") else None
     physical = plan(body if batched is None else batched.plan)
     if batched is not None and not keeps_order(physical):
@@ -76,19 +79,30 @@ def plan_body(body: LogicalNode, catalog: PlanningCatalog, plan: Callable[[Logic
     if batched is not None:
         catalog.use("batch_updates")
 
-    arguments = None
+    reads = None
     may_conflict = batched is None or batched.logged is not None or bool(batched.independence.subjects)
     if may_conflict and catalog.enabled("batch_updates") and catalog.enabled("waves") and _is_traceable(body, physical):
         catalog.use("waves")
-        arguments = argument_variables(body)
+        reads = _body_reads(body, returned)
     logged = batched and batched.logged
-    speculator = None if logged is None and arguments is None else Speculation(logged, arguments)
+    speculator = None if logged is None and reads is None else Speculation(logged, reads)
     return Body(physical, batched and batched.independence, speculator)
 
 
 def _is_traceable(body: LogicalNode, physical: Operator) -> bool:
     """Return whether rows may be repeated, and all that they read can be told from the operators' batches."""
-    return all(type(operator) in TRACEABLE for operator in physical.walk()) and _has_plain_expressions(body)
+    return None not in map(declared_reads, physical.walk()) and _has_plain_expressions(body)
+
+
+def _body_reads(body: LogicalNode, returned: frozenset[str]) -> BodyReads:
+    arguments = argument_variables(body)
+    keys: set[KeyRead] = set()
+    for _, accesses in by_clause(body, argument_places(arguments)):
+        for access in accesses:
+            kind, _, key = access.name.partition(":")
+            if kind == "key" and not access.writes:
+                keys.add(KeyRead(None if key == ANY else key, access.place.roots))
+    return BodyReads(arguments, frozenset(keys), returned)
 
 
 def _has_plain_expressions(node: LogicalNode) -> bool:

@@ -21,6 +21,7 @@ from memoradb.storage.view import Direction, Neighbours, has_type
 from ...plan.pattern import Length
 from ..runtime.context import Context
 from ..runtime.operator import DEMAND_GROWTH, ColumnUse, Demand, Frame, Operator
+from ..runtime.reads import Connection, LabelCheck, Neighbourhood, Reads
 from ..runtime.traversal import (
     LabelledDegrees,
     arrow,
@@ -67,6 +68,11 @@ class Expand(Operator):
     @property
     def column_use(self) -> ColumnUse:
         return ColumnUse.of((self.source,), (self.relationship, self.target), self.unique)
+
+    @property
+    def reads(self) -> Reads:
+        neighbourhood = Neighbourhood(self.source, self.types, self.direction)
+        return Reads(self.input, (neighbourhood, LabelCheck(self.target_labels)))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         yield from self.expanded(context.batches(self.input, frame), frame, context)
@@ -285,6 +291,10 @@ class ExpandInto(Operator):
     def column_use(self) -> ColumnUse:
         return ColumnUse.of((self.source, self.target), (self.relationship,), self.unique)
 
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (Connection(self.source, self.target),))
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             batch, (sources, targets) = with_nodes(batch, self.source, self.target)
@@ -347,6 +357,11 @@ class ProjectEndpoints(Operator):
     length: Length | None = None
     reversed: bool = False
     unique: tuple[str, ...] = ()
+
+    @property
+    def reads(self) -> Reads | None:
+        # A path over a list of relationships has nodes that are in no column.
+        return Reads(self.input) if self.length is None else None
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):

@@ -29,6 +29,7 @@ from ..rows.value_join import FAILURES, FEW_ROWS, START_ROWS, Key, Progress, Val
 from ..runtime.context import Context, Held
 from ..runtime.operator import DEMAND_GROWTH, Demand, Frame, Operator
 from ..runtime.partitions import key_hashes
+from ..runtime.reads import NodesWithLabels, Reads
 from ..runtime.row_count import row_count
 from ..runtime.traversal import degree_slices
 from ..scans.index_lookup import Search
@@ -107,6 +108,12 @@ class RangeJoin(ValueJoin):
         """Return this join for a consumer of the ``nearest`` matches, with its bounds in another order."""
         fields = {name: getattr(self, name) for name in self.__struct_fields__ if not name.startswith("_")}
         return RangeJoin(**fields | {"bounds": bounds, "nearest": nearest})
+
+    @property
+    def reads(self) -> Reads:
+        if self.kept:
+            return Reads(self.left, unchanging=(self.right,) if self.sought is None else (self.right, self.sought))
+        return Reads(self.left, () if self.seek is None else (NodesWithLabels(self.seek.labels),))
 
     @property
     def _bound_names(self) -> list[str]:

@@ -31,6 +31,7 @@ from ..runtime.arrival import ARRIVAL, OrderedPartitions, arrivals
 from ..runtime.context import Context, Held
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, PARTITIONS, partition_numbers
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.spill import Spill
 from ..runtime.traversal import unweighted
 from .coded_groups import CodedGroups
@@ -64,6 +65,10 @@ class Aggregation(Operator):
         holistic = [a for a in self.aggregates if AGGREGATES.get(a.function) is not None]
         self._gathers = bool(holistic) or any(a.distinct for a in self.aggregates)
         self._keeps_repeats = any(not a.distinct for a in holistic)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         with context.spill() as spill, context.held() as memory:

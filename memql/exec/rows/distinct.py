@@ -17,6 +17,7 @@ from ..runtime.context import Context
 from ..runtime.deferred_errors import error_last
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.spill import Spill
 
 
@@ -81,6 +82,10 @@ class Distinct(Operator):
     input: Operator
     columns: tuple[str, ...]
     carried: frozenset[str] = frozenset()
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         return distinct_rows(context.batches(self.input, frame), self.columns, frame, context, self.carried)

@@ -10,6 +10,7 @@ from memoradb.core.garbage import GradualList
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.spill import Place
 
 
@@ -25,6 +26,10 @@ class Eager(Operator):
     @property
     def row_expressions(self) -> tuple[()]:
         return ()
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         held: list[Batch] = GradualList()

@@ -16,6 +16,7 @@ from ..runtime.attempt import Attempt
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import with_nodes
 
 SCAN_BATCHES: Final = 4
@@ -75,6 +76,10 @@ class Filter(Operator):
     def subqueries(self) -> tuple[Subquery, ...]:
         """None in a repetition, which shares the plans of its attempts. Nested, they would double at each level."""
         return () if self.repeats else super().subqueries
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         if self.attempt is not None:
@@ -138,6 +143,10 @@ class BoundNodes(Operator):
     @property
     def column_use(self) -> ColumnUse:
         return ColumnUse.of(self.variables)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         def kept(batch: Batch) -> Batch | None:

@@ -31,6 +31,7 @@ from ..runtime.context import Context, Held
 from ..runtime.deferred_errors import error_last
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, Partitions, key_hashes
+from ..runtime.reads import Reads
 from ..runtime.spill import Spill
 from ..runtime.traversal import degree_slices, element_slots
 from .hash_table import Table
@@ -91,6 +92,10 @@ class HashJoin(Operator):
             [compile_expression(mine) for mine, _ in self.values],
             [compile_expression(its) for _, its in self.values],
         )
+
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.left)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         left = context.batches(self.left, frame)

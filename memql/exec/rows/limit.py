@@ -16,6 +16,7 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.row_count import row_count
 
 
@@ -86,6 +87,10 @@ class Limit(Operator):
     count: Expr
     exhaust: bool = False
 
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         count = row_count(self.count, frame, context, "LIMIT")
         window = Window(0, count, frame)
@@ -117,6 +122,10 @@ class Skip(Operator):
 
     input: Operator
     count: Expr
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         window = Window(row_count(self.count, frame, context, "SKIP"), None, frame)

@@ -12,6 +12,7 @@ from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 
 
 class Project(Operator):
@@ -41,6 +42,10 @@ class Project(Operator):
     @property
     def row_expressions(self) -> tuple[Expr, ...]:
         return tuple(expr for _, expr in self.items)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         compiled, keep = self._compiled, self.keep

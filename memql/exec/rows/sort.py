@@ -21,6 +21,7 @@ from ...plan.nodes import SortKey
 from ...plan.printer import show
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.row_count import row_count
 from .limit import Window
 from .sorted_runs import ExternalSort, Ordering
@@ -87,6 +88,10 @@ class Sort(Operator):
     def __post_init__(self) -> None:
         self._keys = _compiled(self.keys)
 
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         batches = (_with_keys(batch, self._keys, context) for batch in context.batches(self.input, frame.whole()))
         return _sorted(batches, self._keys, frame, context)
@@ -119,6 +124,10 @@ class Top(Operator):
     @property
     def switches(self) -> tuple[str, ...]:
         return ("score_bounds",) if self.bounds_scores else ()
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         limit = row_count(self.limit, frame, context, "LIMIT")

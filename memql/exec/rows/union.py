@@ -8,6 +8,7 @@ from memoradb.core.batch import Batch
 
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from .distinct import distinct_rows
 
 
@@ -17,6 +18,10 @@ class Union(Operator):
     inputs: tuple[Operator, ...]
     columns: tuple[str, ...]
     all: bool
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         batches = (batch.only(self.columns) for operator in self.inputs for batch in context.batches(operator, frame))

@@ -17,6 +17,7 @@ from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 
 
 class Unwind(Operator):
@@ -37,6 +38,10 @@ class Unwind(Operator):
     @property
     def column_use(self) -> ColumnUse:
         return ColumnUse.of(free_variables(self.source), (self.variable,))
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         evaluate = self._source

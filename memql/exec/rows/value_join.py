@@ -29,6 +29,7 @@ from ...plan.printer import show
 from ..runtime.context import Context, Held
 from ..runtime.operator import DEMAND_GROWTH, Demand, Frame
 from ..runtime.partitions import key_hashes
+from ..runtime.reads import Reads
 from ..runtime.traversal import degree_slices
 from .hash_join import Half, HashJoin, hash_column
 
@@ -103,6 +104,10 @@ class ValueJoin(HashJoin):
     @property
     def name(self) -> str:
         return "HashJoin"
+
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.left, unchanging=(self.right,) if self.kept else ())
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         progress = context.memo.setdefault(id(self), Progress()) if self.kept else Progress()

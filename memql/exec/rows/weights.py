@@ -11,6 +11,7 @@ from memoradb.core.columns import TypedColumn
 
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import unweighted, weighted_rows
 
 
@@ -18,6 +19,10 @@ class ExpandWeights(Operator):
     """Replace a row of weight n with n rows, so that volatile expressions are evaluated once for each."""
 
     input: Operator
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         return unweighted(context.batches(self.input, frame), context)
@@ -28,6 +33,10 @@ class ApplyWeights(Operator):
 
     input: Operator
     count: str
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):

@@ -31,6 +31,7 @@ from ...plan.expr import Expr, Subquery, subqueries_in
 
 if TYPE_CHECKING:
     from .context import Context
+    from .reads import Reads
 
 
 class Alternative(Struct, frozen=True):
@@ -178,6 +179,11 @@ class Operator(Struct, eq=False, kw_only=True):
 
         Eager aggregation merges rows that differ only in other columns, so none may be missing.
         """
+        return None
+
+    @property
+    def reads(self) -> Reads | None:
+        """What it reads from the graph. With None, a subquery that writes and has this operator runs row by row."""
         return None
 
     @property

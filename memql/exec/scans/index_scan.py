@@ -19,6 +19,7 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
+from ..runtime.reads import LabelCheck, NodesById, NodesByKey, NodesInIndex, Reads
 from .fallback import Fallback
 from .index_lookup import ById, list_items, spread
 from .node_scan import cross, growing
@@ -100,6 +101,10 @@ class NodeIndexSeek(Operator):
     def __post_init__(self) -> None:
         self._value = compile_expression(self.value)
 
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (NodesByKey(self.index, (self.value,), self.many), LabelCheck(self.labels)))
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._value is not None
         for batch in context.batches(self.input, frame):
@@ -158,6 +163,10 @@ class NodeIndexRange(Operator):
     def __post_init__(self) -> None:
         self._bounds = tuple(None if b is None else (compile_expression(b[0]), b[1]) for b in (self.low, self.high))
 
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (NodesInIndex(self.index),), marks_found=False)  # the question covers them all
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             columns = [None if b is None else b[0](batch, context) for b in self._bounds]
@@ -199,6 +208,10 @@ class NodeIndexPrefix(Operator):
 
     def __post_init__(self) -> None:
         self._prefix = compile_expression(self.prefix)
+
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (NodesInIndex(self.index),), marks_found=False)  # the question covers them all
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._prefix is not None
@@ -242,6 +255,10 @@ class NodeById(Operator):
     def search(self) -> ById:
         """The lookup to run."""
         return ById(Element.NODE, self.text, self.many)
+
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (NodesById(self.value, self.many, self.search.numbers), LabelCheck(self.labels)))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._value is not None

@@ -16,6 +16,7 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
+from ..runtime.reads import LabelCheck, NodesByKey, NodesInIndex, NodesWithLabels, Reads
 from ..runtime.traversal import arrow
 from .fallback import Fallback
 from .index_lookup import AnyOf, ById, Lookup, Scan, Search
@@ -142,6 +143,16 @@ class NodeIndexSearch(Operator):
 
     def __post_init__(self) -> None:
         self._values = tuple(map(compile_expression, self.values))
+
+    @property
+    def reads(self) -> Reads:
+        match self.lookup:
+            case Lookup(is_one_value=True, index=index):
+                return Reads(self.input, (NodesByKey(index, self.values), LabelCheck(self.labels)))
+            case Lookup(index):
+                return Reads(self.input, (NodesInIndex(index),))
+            case _:
+                return Reads(self.input, (NodesWithLabels(()),))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):

@@ -16,6 +16,7 @@ from ...kernels.compile import label_mask
 from ...plan.expr import LabelTest
 from ..runtime.context import Context
 from ..runtime.operator import DEMAND_GROWTH, Demand, Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, NodesWithLabels, Reads
 from ..runtime.traversal import labelled
 
 
@@ -31,6 +32,10 @@ class ArgumentScan(Operator):
     @property
     def row_expressions(self) -> tuple[()]:
         return ()
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         if frame.n == 1:
@@ -130,6 +135,10 @@ class NodeScan(Operator):
     @property
     def is_first_scan(self) -> bool:
         return isinstance(self.input, ArgumentScan)
+
+    @property
+    def reads(self) -> Reads:
+        return Reads(self.input, (NodesWithLabels(self.labels),), marks_found=False)  # the question covers them all
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         slots: IntArray | range | None = None

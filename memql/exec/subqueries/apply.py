@@ -26,6 +26,7 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
 from ..runtime.lookahead import Lookahead, inner_lookahead, is_repeatable
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import unweighted
 from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
@@ -63,6 +64,10 @@ class Apply(Operator):
     @property
     def column_use(self) -> ColumnUse | None:
         return None if self.updating else ColumnUse.of(self.arguments, self.variables)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         def run_rows(rows: Batch) -> Iterator[Batch]:
@@ -191,6 +196,10 @@ class Foreach(Operator):
 
     def __post_init__(self) -> None:
         self._lookahead = inner_lookahead(self.inner)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         source = compile_expression(self.source)

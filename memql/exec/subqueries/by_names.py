@@ -17,6 +17,7 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator, argument_frame
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 
 Names: TypeAlias = tuple[tuple[str, ...], ...]
 """The labels or types of one row, for each ``$(...)`` of a pattern."""
@@ -42,6 +43,10 @@ class ByNames(Operator):
 
     def __post_init__(self) -> None:
         self._names = [compile_expression(names) for names in self.names]
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         try:

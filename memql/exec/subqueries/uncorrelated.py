@@ -14,6 +14,7 @@ from memoradb.core.batch import Batch, concat_batches
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import Reads
 
 KEPT_BYTES_MAX = 64 << 20
 """The maximum size of a cached result, in bytes. Larger subqueries are rerun for each outer row."""
@@ -37,6 +38,10 @@ class Once(Operator):
     @property
     def switches(self) -> tuple[str, ...]:
         return ("run_once",)
+
+    @property
+    def reads(self) -> Reads:
+        return Reads()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         result = context.kept(self, Result)

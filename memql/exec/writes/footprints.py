@@ -4,67 +4,52 @@ A *mark* says that a row has accessed a *thing*. Besides elements, things are th
 change: the nodes with an index key or a label, a node's relationships of one type, and those between two nodes. So a
 row that found nothing still conflicts with a row that creates what it was looking for.
 
+A row that has an element reads all its labels, and each key that the plan reads anywhere. So a write of such a key is
+a write of the whole element. Any other key is a thing of its own.
+
 Things are hashed to integers. A collision only orders two rows needlessly. Reads are taken from the batches that enter
-and leave operators, so an operator that is not listed here may read anything, and ends the attempt.
+and leave operators, as these declare (``runtime.reads``). One that declares nothing ends the attempt.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Generator, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from enum import IntEnum
-from typing import Final
+from typing import Final, assert_never
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, field
 
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, IndexDefinition
 
 from ...kernels.compile import compile_expression
-from ...plan.expr import Expr
-from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, UpdateItem
-from ..paths.expand import Expand, ExpandInto, ProjectEndpoints
-from ..ranges.range_join import RangeJoin, Seek
-from ..rows.aggregate import Aggregation
-from ..rows.distinct import Distinct
-from ..rows.eager import Eager
-from ..rows.filter import BoundNodes, Filter
-from ..rows.hash_join import HashJoin
-from ..rows.limit import Limit, Skip
-from ..rows.project import Project
-from ..rows.sort import Sort, Top
-from ..rows.union import Union
-from ..rows.unwind import Unwind
-from ..rows.value_join import ValueJoin
-from ..rows.weights import ApplyWeights, ExpandWeights
+from ...plan.expr import Expr, Literal, MapOf
+from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import (
+    Connection,
+    LabelCheck,
+    Neighbourhood,
+    NodesById,
+    NodesByKey,
+    NodesInIndex,
+    NodesWithLabels,
+    Question,
+    Reads,
+    declared_reads,
+)
 from ..runtime.traversal import element_slots, with_nodes
 from ..runtime.turns import columns_with_elements
-from ..scans.index_lookup import Lookup, spread
-from ..scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
-from ..scans.index_search import NodeIndexSearch
-from ..scans.node_scan import ArgumentScan, NodeScan
-from ..subqueries.apply import Apply, Foreach
-from ..subqueries.by_names import ByNames
-from ..subqueries.uncorrelated import Once
-from .merge import Merge
+from ..scans.index_lookup import spread
 from .merge_keys import hashable, zipped
-from .update import Create, Delete, Update, end_slots, gather_elements
-
-_ROW_OPERATORS: Final = (
-    *(ArgumentScan, Project, Filter, BoundNodes, Unwind, Eager, Union, ExpandWeights, ApplyWeights),
-    *(Aggregation, Distinct, Sort, Top, Skip, Limit, HashJoin, ValueJoin, Apply, Foreach, Once, ByNames),
-)
-"""These read only the elements in their input, which the operators that bound them have marked."""
-_NODE_SEARCHES: Final = (NodeIndexSeek, NodeIndexSearch, NodeIndexRange, NodeIndexPrefix, NodeById, NodeScan)
-TRACEABLE: Final = frozenset(
-    (*_ROW_OPERATORS, *_NODE_SEARCHES, Expand, ExpandInto, ProjectEndpoints, RangeJoin, Create, Merge, Update, Delete)
-)
+from .update import end_slots, gather_elements
 
 MARKS_PER_ROW_MAX: Final = 512
 """The mean number of marks at which an attempt ends. A row that touches so much loses little by running alone."""
@@ -98,36 +83,67 @@ class Untraceable(Exception):
     """The reads of the rows cannot be told apart, or are too many."""
 
 
-class _Running(Struct, frozen=True):
+class KeyRead(Struct, frozen=True):
+    """A read of the property ``key``, or of all properties if that is None."""
+
+    key: str | None
+    arguments: frozenset[str] | None
+    """If known, the value that is read comes from these arguments, and is an element only if they hold any."""
+
+
+class BodyReads(Struct, frozen=True):
+    """What the planner knows of an inner plan that can run in waves."""
+
+    arguments: tuple[str, ...]
+    """The columns that it gets from its outer rows."""
+    keys: frozenset[KeyRead]
+    """The properties that its expressions read."""
+    returned: frozenset[str]
+    """The columns that it gives to later clauses, which may read any property of their elements."""
+
+
+class Learned(Struct):
+    """The reads that the attempts of one clause have met. A write is marked only where one of them may see it."""
+
+    searched: set[IndexDefinition | str] = field(default_factory=set)
+    """The indexes and labels in which rows have looked for nodes."""
+    returns_elements: bool = False
+
+
+class _Running(Struct):
     """An operator that is computing its next batch."""
 
     operator: Operator
+    reads: Reads
     argument: Batch
     rows: IntArray
     """The outer row of each argument row, or, if the frame ``is_shared``, all the outer rows that it serves."""
     is_shared: bool
+    given: Collection[str] = ()
+    """The columns of its input."""
 
 
 class Footprints:
-    """The marks of one attempt. Implements ``runtime.context.Trace``.
+    """The marks of one attempt. Implements ``runtime.context.Trace``."""
 
-    A write to a node is marked only under the indexes and labels in ``searched``, which all attempts of a clause share.
-    """
-
-    def __init__(self, context: Context, rows: Batch, arguments: Sequence[str], searched: set[IndexDefinition | str]):
+    def __init__(self, context: Context, rows: Batch, body: BodyReads, learned: Learned) -> None:
         self._context = context
         self._view = context.overlay or context.view  # looking at the graph here is no read of the transaction
         self._indexes = {index.name: index for index in self._view.indexes()}
-        self._searched = searched
+        self._body = body
+        self._learned = learned
         self._has_written_nodes = False
+        self._has_written_unread_keys = False
         self._stack: list[_Running] = []
         self._marks: list[tuple[IntArray, IntArray, Access]] = []
         self._room = MARKS_PER_ROW_MAX * rows.length
         self.is_complete = True
-        """False if a search was first seen after a write that it might conflict with. The next attempt will know it."""
+        """False if a read was first seen after a write that it might conflict with. The next attempt will know it."""
         self.wave = np.arange(rows.length)
         """The outer rows that are running."""
-        for name in columns_with_elements(rows, arguments, context):
+        with_elements = columns_with_elements(rows, body.arguments, context)
+        self._read_keys = _read_keys(body, with_elements, self._indexes.values())
+        for name in with_elements:
             for element, slots, positions in self._elements(rows.columns[name]):
                 self._mark(element, slots, positions, Access.READ)
 
@@ -146,16 +162,19 @@ class Footprints:
     # --- following the operators
 
     def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]:
-        """Run an operator, and mark what it binds and what its consumer will look for."""
-        if type(operator) not in TRACEABLE:
+        """Run an operator, and mark what it finds and what its consumer will look for."""
+        reads = declared_reads(operator)
+        if reads is None:
             raise Untraceable
-        rows, is_shared = self._rows_of(frame)
-        return self._followed(_Running(operator, frame.argument, rows, is_shared), frame)
+        rows, is_shared = self._rows_of(operator, frame)
+        return self._followed(_Running(operator, reads, frame.argument, rows, is_shared), frame)
 
-    def _rows_of(self, frame: Frame) -> tuple[IntArray, bool]:
+    def _rows_of(self, operator: Operator, frame: Frame) -> tuple[IntArray, bool]:
         if not self._stack:
             return self.wave, False
         caller = self._stack[-1]
+        if operator in caller.reads.unchanging:
+            return caller.rows[:0], True  # no row depends on when it runs
         if caller.is_shared or frame.argument is caller.argument:
             return caller.rows, caller.is_shared
         if frame.outer_rows is not None:
@@ -166,6 +185,7 @@ class Footprints:
 
     def _followed(self, running: _Running, frame: Frame) -> Iterator[Batch]:
         stack = self._stack
+        is_marked = len(running.rows) > 0
         batches: Iterator[Batch] | None = None
         while True:
             stack.append(running)
@@ -174,63 +194,56 @@ class Footprints:
                 batch = next(batches, None)
                 if batch is None:
                     return
-                self._mark_bound(running.operator, batch)
+                if is_marked and running.reads.marks_found:
+                    self._mark_found(batch, running.given)
             finally:
                 stack.pop()
-            if stack and _searching_input(stack[-1].operator) is running.operator:
-                self._mark_sought(stack[-1].operator, batch)
+            if not stack:
+                self._note_returned(batch)
+            elif is_marked and stack[-1].reads.input is running.operator:
+                stack[-1].given = tuple(batch.columns)
+                for question in stack[-1].reads.questions:
+                    self._mark_question(question, batch)
             yield batch
 
     # --- reads
 
-    def _mark_bound(self, operator: Operator, batch: Batch) -> None:
-        """Mark the elements that an operator has found. A scan's own mark covers all of its nodes."""
-        match operator:
-            case NodeIndexSeek() | NodeIndexSearch() | NodeById():
-                names = (operator.variable,)
-            case Expand() | ExpandInto():
-                names = (operator.relationship, operator.target)
-            case ProjectEndpoints():
-                names = (operator.source, operator.target)
-            case _:
-                return
-        for name in names:
-            if name in batch.columns:
-                for element, slots, positions in self._elements(batch.columns[name]):
-                    self._mark(element, slots, batch.rows().take(positions), Access.READ)
+    def _mark_found(self, batch: Batch, given: Collection[str]) -> None:
+        """Mark the elements in the columns that an operator has added to those ``given``."""
+        added = [name for name in batch.columns if name not in given]
+        for name in columns_with_elements(batch, added, self._context):
+            for element, slots, positions in self._elements(batch.columns[name]):
+                self._mark(element, slots, batch.rows().take(positions), Access.READ)
 
-    def _mark_sought(self, operator: Operator, batch: Batch) -> None:
-        """Mark the questions that an operator will ask for a batch of its input."""
-        match operator:
-            case NodeIndexSeek(index=index, value=value, many=many):
-                rows, values = self._values(value, many, batch)
-                self._mark_keys(index, rows, [values])
-            case NodeIndexSearch(lookup=Lookup(is_one_value=True, index=index), values=values):
-                self._mark_keys(index, batch.rows(), [self._values(value, False, batch)[1] for value in values])
-            case NodeById(value=value, many=many):
-                rows, values = self._values(value, many, batch)
-                self._mark("id", np.array(operator.search.numbers(values), np.int64), rows, Access.READ)
-            case NodeIndexRange(index=index) | NodeIndexPrefix(index=index) | NodeIndexSearch(lookup=Lookup(index)):
+    def _mark_question(self, question: Question, batch: Batch) -> None:
+        """Mark what an operator will ask for a batch of its input."""
+        match question:
+            case NodesByKey(index, values, many):
+                sought = [self._values(value, many, batch) for value in values]
+                rows, _ = sought[0]
+                self._note_search(self._indexes[index])
+                self._mark(("key", index), _hashes([items for _, items in sought]), rows, Access.READ)
+            case NodesById(value, many, ids_of):
+                rows, items = self._values(value, many, batch)
+                self._mark("id", np.array(ids_of(items), np.int64), rows, Access.READ)
+            case NodesInIndex(index):
                 self._mark_scan(self._indexes[index].labels[0], batch)
-            case NodeIndexSearch():
-                self._mark_scan(_ANY, batch)
-            case NodeScan(labels=labels) | RangeJoin(seek=Seek(labels=labels)):
+            case NodesWithLabels(labels):
+                # The other labels matter only on nodes of the first, and any change to such a node is marked there.
                 self._mark_scan(labels[0] if labels else _ANY, batch)
-                return  # its other labels can change only on nodes of the first
-            case Expand():
-                batch, (sources,) = with_nodes(batch, operator.source)
-                for side in _SIDES[operator.direction]:
-                    for name in operator.types or (_ANY,):
+            case LabelCheck(labels):
+                for label in (*labels, _ANY) if labels else ():
+                    self._mark_whole(("relabelled", label), batch.rows(), Access.READ)
+            case Neighbourhood(source, types, direction):
+                batch, (sources,) = with_nodes(batch, source)
+                for side in _SIDES[direction]:
+                    for name in types or (_ANY,):
                         self._mark((side, name), sources, batch.rows(), Access.READ)
-                self._mark_label_test(operator.target_labels, batch)
-                return
-            case ExpandInto():
-                batch, (sources, targets) = with_nodes(batch, operator.source, operator.target)
+            case Connection(source, target):
+                batch, (sources, targets) = with_nodes(batch, source, target)
                 self._mark("pair", _pairs(sources, targets), batch.rows(), Access.READ)
-                return
             case _:
-                return
-        self._mark_label_test(operator.labels, batch)
+                assert_never(question)
 
     def _values(self, expr: Expr, is_list: bool, batch: Batch) -> tuple[IntArray, list[Value]]:
         """Return the values that a search looks for, each with its row."""
@@ -240,23 +253,19 @@ class Footprints:
         positions, items = spread(values)
         return batch.rows().take(positions), items
 
-    def _mark_keys(self, name: str, rows: IntArray, values: list[list[Value]]) -> None:
-        self._note_search(self._indexes[name])
-        self._mark(("key", name), _hashes(values), rows, Access.READ)
-
     def _mark_scan(self, label: str, batch: Batch) -> None:
         self._note_search(label)
         self._mark_whole(("label", label), batch.rows(), Access.READ)
 
     def _note_search(self, subject: IndexDefinition | str) -> None:
-        if subject not in self._searched:
-            self._searched.add(subject)
+        if subject not in self._learned.searched:
+            self._learned.searched.add(subject)
             self.is_complete &= not self._has_written_nodes
 
-    def _mark_label_test(self, labels: Sequence[str], batch: Batch) -> None:
-        """An operator never shows the nodes that lack its labels, so it depends on all changes of those labels."""
-        for label in (*labels, _ANY) if labels else ():
-            self._mark_whole(("relabelled", label), batch.rows(), Access.READ)
+    def _note_returned(self, batch: Batch) -> None:
+        if not self._learned.returns_elements and columns_with_elements(batch, self._body.returned, self._context):
+            self._learned.returns_elements = True
+            self.is_complete &= not self._has_written_unread_keys
 
     # --- writes
 
@@ -266,7 +275,11 @@ class Footprints:
         rows = batch.rows()
         nodes: list[tuple[IntArray, IntArray]] = []
         for target in dict.fromkeys(item.target for item in items):
+            unread_keys = self._unread_keys(item for item in items if item.target == target)
             for element, slots, positions in self._elements(compile_expression(target)(batch, self._context)):
+                if unread_keys is not None:
+                    self._mark_unread_keys(element, slots, rows.take(positions), unread_keys)
+                    continue
                 self._mark(element, slots, rows.take(positions), Access.WRITE)
                 if element is Element.NODE:
                     nodes.append((slots, rows.take(positions)))
@@ -279,6 +292,28 @@ class Footprints:
         yield
         for slots, its_rows in nodes:
             self._mark_entries(slots, its_rows)
+
+    def _unread_keys(self, items: Iterable[UpdateItem]) -> set[str] | None:
+        """Return the keys that ``items`` write, or None if a row may read anything that they change."""
+        if None in self._read_keys or self._learned.returns_elements:
+            return None
+        keys: set[str] = set()
+        for item in items:
+            match item:
+                case SetPropertyItem(key=Literal(str(key))):
+                    keys.add(key)
+                case SetPropertiesItem(value=MapOf(entries), merge=True):
+                    keys.update(key for key, _ in entries)
+                case _:
+                    return None
+        return keys if keys.isdisjoint(self._read_keys) else None
+
+    def _mark_unread_keys(self, element: Element, slots: IntArray, rows: IntArray, keys: Iterable[str]) -> None:
+        """Mark writes that no row reads. They conflict only with writes of the same key, or of the whole element."""
+        self._has_written_unread_keys = True
+        self._mark(element, slots, rows, Access.READ)
+        for key in keys:
+            self._mark((element, key), slots, rows, Access.WRITE)
 
     def created(self, batch: Batch, elements: Iterable[NewNode | NewRelationship]) -> None:
         """Mark the questions that new elements answer. Another row can reach them in no other way."""
@@ -313,7 +348,7 @@ class Footprints:
         """Mark the labels and index keys under which nodes can be found at the moment."""
         self._has_written_nodes = True
         slots, rows = self._live(slots, rows)
-        for subject in self._searched:
+        for subject in self._learned.searched:
             label = subject if isinstance(subject, str) else subject.labels[0]
             members = np.arange(len(slots)) if label == _ANY else np.flatnonzero(self._view.has_label(slots, label))
             if not len(members):
@@ -381,6 +416,17 @@ class Footprints:
             raise Untraceable
 
 
+def _read_keys(body: BodyReads, with_elements: Collection[str], indexes: Iterable[IndexDefinition]) -> set[str | None]:
+    """Return the keys that rows may read, given the arguments that hold elements. None stands for all keys."""
+    keys: set[str | None] = {SPACE}  # it decides who may see and write a node
+    for index in indexes:  # constraints are among them
+        keys.update(index.keys)
+    for read in body.keys:
+        if read.arguments is None or not read.arguments.isdisjoint(with_elements):
+            keys.add(read.key)
+    return keys
+
+
 def _offset(kind: Hashable) -> int:
     """Return where the numbers of one kind of thing begin. A tuple spreads out hashes that are nearby addresses."""
     return hash((kind,))
@@ -395,8 +441,3 @@ def _hashes(columns: list[list[Value]]) -> IntArray:
     """Return a number for each row of values, which is the same where the values are equal."""
     keys = zipped([hashable(values) for values in columns], len(columns[0]))
     return np.fromiter(map(hash, keys), np.int64, len(keys))
-
-
-def _searching_input(operator: Operator) -> Operator | None:
-    """Return the child for whose rows an operator may search the graph."""
-    return operator.left if isinstance(operator, RangeJoin) else getattr(operator, "input", None)

@@ -25,6 +25,7 @@ from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator, argument_frame
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import element_slots
 from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
@@ -88,6 +89,10 @@ class Merge(Operator):
         self._lookups = lookups_of(self.nodes, self.relationships, self.undirected)
         ends = (name for r in self.relationships for name in (r.source, r.target))
         self._bound = tuple(name for name in ends if name not in self.variables)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS  # its plans find the matches, and the rest is as in ``Create``
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):

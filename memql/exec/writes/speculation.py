@@ -17,11 +17,11 @@ from msgspec import Struct, field
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
-from memoradb.storage.view import IndexDefinition
 
 from ..runtime.context import Context
 from ..runtime.operator import Operator
 from ..subqueries.independence import STATEMENT_STATE, OrderMatters, RunRows, run_alone
+from .footprints import BodyReads, Learned
 from .logged_updates import LoggedUpdates
 from .waves import Waves
 
@@ -50,8 +50,7 @@ class _Account(Struct):
     """The time that rollbacks have lost and later rows have not made up for, in single rows."""
     prefers_waves: bool = False
     passed_probe: bool = False
-    searched: set[IndexDefinition | str] = field(default_factory=set)
-    """See ``Footprints``."""
+    learned: Learned = field(default_factory=Learned)
 
     def may_try(self, rows: Batch) -> bool:
         return self.debt <= RISK * rows.length
@@ -61,12 +60,12 @@ class Speculation(Struct, frozen=True, eq=False):
     """The attempts that suit one inner plan."""
 
     logged: LoggedUpdates | None
-    wave_arguments: tuple[str, ...] | None
-    """The columns that the plan gets from its outer rows, or None if it cannot run in waves."""
+    reads: BodyReads | None
+    """None if the plan cannot run in waves."""
 
     @property
     def has_waves(self) -> bool:
-        return self.wave_arguments is not None
+        return self.reads is not None
 
     def run(self, inner: Operator, rows: Batch, run_rows: RunRows, context: Context) -> Iterator[Batch]:
         """Yield the output for ``rows`` that conflict at most by their SET items. ``run_rows`` runs ``inner`` once."""
@@ -106,8 +105,8 @@ class Speculation(Struct, frozen=True, eq=False):
             start += piece.length
 
     def _in_waves(self, rows: Batch, run_rows: RunRows, account: _Account, context: Context) -> list[Batch] | None:
-        assert self.wave_arguments is not None
-        waves = Waves(rows, self.wave_arguments, account.searched)
+        assert self.reads is not None
+        waves = Waves(rows, self.reads, account.learned)
         while waves.may_succeed:
             outcome = _tried(partial(waves.attempt, run_rows), rows, account, context)
             if not isinstance(outcome, OrderMatters):

@@ -38,6 +38,7 @@ from ...plan.printer import show, show_labels, show_variable
 from ..runtime.context import Context
 from ..runtime.lookahead import Lookahead, LooksAhead, Step, step_of
 from ..runtime.operator import Frame, Operator
+from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import element_slots, unweighted
 from ..runtime.turns import columns_with_elements, single_rows, turns
 from ..runtime.write_log import log_of
@@ -141,6 +142,10 @@ class Create(LooksAhead):
         self._create = Creation(self.nodes, self.relationships)
         elements = (*self.nodes, *self.relationships)
         self._lookahead = Lookahead.of(Step(new.properties) for new in elements if new.properties is not None)
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS  # another row finds a new element only by a question that its creation marks
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         create = self._create
@@ -349,6 +354,10 @@ class Update(LooksAhead):
         self._effects = compile_items(self.items)
         self._lookahead = Lookahead.of(map(step_of, self.items))
 
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):
             if (log := log_of(self, context)) is not None:
@@ -387,6 +396,10 @@ class Delete(Operator):
 
     def __post_init__(self) -> None:
         self._targets = tuple(map(compile_expression, self.targets))
+
+    @property
+    def reads(self) -> Reads:
+        return ONLY_ITS_ROWS
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame.whole()):

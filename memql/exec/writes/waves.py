@@ -9,7 +9,7 @@ This follows Aria (Lu et al. 2020), which may reorder the transactions of a batc
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import groupby
 from operator import itemgetter
 from typing import Final, TypeAlias
@@ -19,11 +19,10 @@ import numpy as np
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, Kind, TypedColumn
 from memoradb.core.errors import MemQLError
-from memoradb.storage.view import IndexDefinition
 
 from ..runtime.context import Context, batch_bytes
 from ..subqueries.independence import OrderMatters, RunRows
-from .footprints import Access, Footprints, Marks, Untraceable
+from .footprints import Access, BodyReads, Footprints, Learned, Marks, Untraceable
 
 ATTEMPTS_MAX: Final = 4
 
@@ -46,10 +45,10 @@ _Mark: TypeAlias = tuple[int, int, int]
 class Waves:
     """The attempts to run some outer rows, and what they have shown about the order that the rows need."""
 
-    def __init__(self, rows: Batch, arguments: Sequence[str], searched: set[IndexDefinition | str]) -> None:
+    def __init__(self, rows: Batch, body: BodyReads, learned: Learned) -> None:
         self._rows = rows.with_columns({_POSITION: TypedColumn(Kind.INTEGER, np.arange(rows.length))})
-        self._arguments = arguments
-        self._searched = searched
+        self._body = body
+        self._learned = learned
         self._numbers = [0] * rows.length
         """The wave of each row in the next attempt."""
         self._contended: list[_Mark] = []
@@ -68,7 +67,7 @@ class Waves:
         self._attempts += 1
         self.may_succeed = False
         try:
-            footprints = Footprints(context, self._rows, self._arguments, self._searched)
+            footprints = Footprints(context, self._rows, self._body, self._learned)
             output, has_failed = self._run(footprints, run_rows, context)
         except Untraceable:
             raise OrderMatters from None

@@ -105,7 +105,7 @@ def test_waves_miss_no_conflict_with_another_writer(seeds, monkeypatch):
         for seed in seeds:
             found, graph = beside_another_writer(seed)
             with monkeypatch.context() as singly:
-                singly.setattr(update_bodies, "plan_body", lambda body, _, plan: update_bodies.Body(plan(body)))
+                singly.setattr(update_bodies, "plan_body", lambda body, _, __, plan: update_bodies.Body(plan(body)))
                 expected, expected_graph = beside_another_writer(seed)
             assert found == expected, seed
             assert graph in (None, expected_graph), seed  # an attempt that was rolled back may have read more
