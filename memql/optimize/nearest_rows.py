@@ -30,7 +30,7 @@ from ..plan import expr as e
 from ..plan import nodes
 from ..plan.failure import cannot_fail, is_safe
 from ..plan.nodes import ApplyKind
-from ..plan.properties import is_volatile
+from ..plan.properties import is_volatile, writes
 from ..rewrite.substitution import below
 from .catalog import PlanningCatalog
 
@@ -129,7 +129,7 @@ def _filtered_join(top: Filter, wanted: _Wanted, catalog: PlanningCatalog) -> Op
     terms = tuple(dict.fromkeys(term for step in reversed(filters) for term in e.conjuncts(step.predicate)))
     if not all(cannot_fail(term) or _is_condition(term, source) for term in terms):
         return None
-    join = source if _may_lead(source, wanted) else _swapped(source)
+    join = source if _may_lead(source, wanted) else _swapped(source, catalog)
     if join is None or not _may_lead(join, wanted):
         return None
 
@@ -169,18 +169,20 @@ def _may_lead(join: RangeJoin, wanted: _Wanted) -> bool:
     return is_one_group and any(_leads(bound, wanted) for bound in join.bounds)
 
 
-def _swapped(join: RangeJoin) -> RangeJoin | None:
+def _swapped(join: RangeJoin, catalog: PlanningCatalog) -> RangeJoin | None:
     """Exchange the sides of a join whose left side is a filtered label scan. Join ordering probes with the smaller."""
     scan = join.left.input if isinstance(join.left, Filter) else join.left
     if not isinstance(scan, NodeScan) or not scan.is_first_scan or scan.variable is None or not join.kept:
         return None
+    if isinstance(join.left, Filter) and e.free_variables(join.left.predicate) - {scan.variable}:
+        return None  # the right side gets no arguments
     return RangeJoin(
         left=join.right,
         right=join.left,
         keys=(),
         shown=(scan.variable,),
         values=tuple((its, mine) for mine, its in join.values),
-        kept=True,
+        kept=not writes(catalog.root),  # the scan may be another MATCH, which the writes change
         scans_max=join.scans_max,
         may_spill=join.may_spill,
         bounds=tuple(Bound(bound.limit, e.MIRRORED[bound.operator], bound.value) for bound in join.bounds),
