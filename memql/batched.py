@@ -139,7 +139,7 @@ class BatchedRun:
         options = replace(self._options, read_only=overlay is None)
         context = self._engine.context(view, self._parameters, options, overlay, self._profile, self._reader)
         del view  # a snapshot retains the undo of all later commits
-        context.parameter_columns = self._plan.parameter_columns_for(self._parameters, options.is_subquery)
+        self._plan.adapt_to_parameters(context, options.is_subquery)
         context.memo[STATEMENT_STATE] = self._attempts_state
         context.position, context.memo[STAGE_OUTPUT] = self._engine.storage.position, self._replay
         if self._reader is not None:

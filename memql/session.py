@@ -458,8 +458,8 @@ class QueryEngine:
         profile = Profile(time.perf_counter_ns) if is_measured else None
         context = self.context(view, parameters, options, overlay, profile, caller)
         context.unchanging = logical.read_only
-        if physical.parameter_columns:
-            context.parameter_columns = physical.parameter_columns_for(parameters, options.is_subquery)
+        if physical.parameter_columns or physical.parameters_of_writes:
+            physical.adapt_to_parameters(context, options.is_subquery)
         try:
             result = accounted(context, driver.result_of, self, text, prepared, physical, context)
             result.view = view if options.keeps_view else None

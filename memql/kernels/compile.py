@@ -298,7 +298,7 @@ def _once(evaluate: Evaluator) -> Evaluator:
         if not batch.length:
             return ConstantColumn(None, 0)
         found = context.memo.get(constant)
-        if found is None:
+        if found is None or context.may_change_parameters:
             found = context.memo[constant] = (evaluate(batch.slice(0, 1), context).item(0),)
         return ConstantColumn(found[0], batch.length)
 

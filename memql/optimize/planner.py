@@ -15,6 +15,7 @@ from memoradb.storage.view import Fact, GraphView
 from ..compiled.tier import SWITCH, Tier, is_point
 from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
+from ..exec.runtime.context import Context
 from ..exec.runtime.operator import Operator
 from ..exec.runtime.turns import holds_elements
 from ..plan.assumptions import Assumption
@@ -22,7 +23,7 @@ from ..plan.definitions import Definitions
 from ..plan.logical import LogicalPlan
 from ..plan.memo import remembering
 from ..plan.nodes import LogicalNode
-from ..plan.properties import as_writer
+from ..plan.properties import as_writer, parameters_of_writes
 from ..plan.restart import Restart
 from ..rewrite.driver import Firing, rewrite
 from .catalog import PlanningCatalog
@@ -93,6 +94,8 @@ class PhysicalPlan(Struct, frozen=True):
     assumptions: tuple[Assumption, ...] = ()
     parameter_columns: frozenset[str] = frozenset()
     """In a statement that writes, the columns that hold only parts of the parameters."""
+    parameters_of_writes: frozenset[str] = frozenset()
+    """The parameters that a row may read after an earlier row has written."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
@@ -101,11 +104,14 @@ class PhysicalPlan(Struct, frozen=True):
         """The estimated cost of a run."""
         return _cost_ns(self.root)
 
-    def parameter_columns_for(self, parameters: Mapping[str, Value], is_subquery: bool) -> frozenset[str]:
-        """Return ``Context.parameter_columns``. A client cannot pass graph elements, but a procedure's subquery can."""
-        if is_subquery and holds_elements(ListColumn(list(parameters.values()))):
-            return frozenset()
-        return self.parameter_columns
+    def adapt_to_parameters(self, context: Context, is_subquery: bool) -> None:
+        """Tell ``context`` where graph elements can be. A client cannot pass any, but a procedure's subquery can."""
+        parameters = context.parameters
+        if not (is_subquery and holds_elements(ListColumn(list(parameters.values())))):
+            context.parameter_columns = self.parameter_columns
+        elif holds_elements(ListColumn([parameters[name] for name in self.parameters_of_writes])):
+            context.may_change_parameters = True
+            context.batch_rows = 1  # conflicts between rows are found only for the elements in columns
 
     def replanned(
         self, view: GraphView, parameters: Mapping[str, Value], corrections: Mapping[str, float], use_facts: bool = True
@@ -210,6 +216,7 @@ def plan(
         pinned=catalog.pinned,
         assumptions=tuple(catalog.assumptions),
         parameter_columns=Definitions(rewritten).parameter_columns() if loads_parameters else frozenset(),
+        parameters_of_writes=parameters_of_writes(rewritten) if loads_parameters else frozenset(),
         runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
         probes=probes_of(catalog, logical.parameters, _cost_ns(root))

@@ -420,6 +420,34 @@ def writes(node: LogicalNode) -> bool:
             return type(node) is nodes.InTransactions or any(map(writes, children(node)))
 
 
+def parameters_of_writes(node: LogicalNode) -> frozenset[str]:
+    """Return the parameters that the clauses which write have in their own expressions and inner plans."""
+    if not writes(node):
+        return frozenset()
+    inputs = _inputs(node)
+    found = frozenset[str]().union(*map(parameters_of_writes, inputs))
+    if not own_effects(node).writes:
+        return found
+    return found | _parameters_in([*expressions_of(node), *children(node)[len(inputs) :]])
+
+
+def _parameters_in(parts: list[Any]) -> frozenset[str]:
+    """Return the parameters in some expressions and plans."""
+    found: set[str] = set()
+    while parts:
+        check_cancelled()
+        part = parts.pop()
+        if isinstance(part, e.Parameter):
+            found.add(part.name)
+        elif isinstance(part, e.Subquery):
+            parts.append(part.plan)
+        elif is_logical(part):
+            parts += (*children(part), *expressions_of(part))
+        else:
+            parts += e.children(part)
+    return frozenset(found)
+
+
 def as_writer(root: LogicalNode) -> LogicalNode:
     """Mark all calls of procedures without a declared mode as writes."""
 

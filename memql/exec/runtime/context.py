@@ -217,6 +217,8 @@ class Context:
     parameter_columns: frozenset[str] = field(default=frozenset(), init=False, repr=False)
     """The columns that hold only parts of the parameters. They have no graph elements, and their memory is the
     caller's, so operators need not look into them."""
+    may_change_parameters: bool = field(default=False, init=False, repr=False)
+    """Whether a row may write to an element that later rows read through a parameter."""
     trace: Trace | None = field(default=None, init=False, repr=False)
     """Set while rows run in waves."""
     rows_passed: float = field(default=0, init=False, repr=False)

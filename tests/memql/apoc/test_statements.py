@@ -180,3 +180,22 @@ def test_memories_are_described_in_terms_that_libraries_for_neo4j_5_know():
         ]
         assert values(db, "MATCH (m:Memory) RETURN m.v[..2] + vector([1, 2], 2, FLOAT32)[1..]") == [[1, 0.5, 2]]
         assert values(db, "CALL apoc.schema.nodes({labels: ['Memory']}) YIELD name RETURN name") == []
+
+
+@pytest.mark.parametrize("middle", ["$middle", "middle"])
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "UNWIND range(1, 100) AS i MATCH (a:A {x: i}) SET a.total = MIDDLE.total + 1",
+        "UNWIND range(1, 100) AS i CALL (*) { MATCH (a:A {x: i}) WITH a, MIDDLE.total AS was SET a.total = was + 1 }",
+        "FOREACH (i IN range(1, 100) | MERGE (a:A {x: i}) SET a.total = MIDDLE.total + 1)",
+    ],
+)
+def test_a_row_sees_what_earlier_rows_wrote_to_a_node_in_a_parameter(db, statement, middle):
+    db.execute("CREATE INDEX FOR (a:A) ON (a.x)")
+    db.execute("UNWIND range(1, 100) AS i CREATE (:A {x: i, total: 0})")
+    db.execute(
+        "MATCH (a:A {x: 50}) CALL apoc.cypher.doIt($text, {middle: a}) YIELD value RETURN value",
+        {"text": statement.replace("MIDDLE", middle)},
+    )
+    assert values(db, "MATCH (a:A) RETURN a.total ORDER BY a.x") == [1] * 50 + [2] * 50
