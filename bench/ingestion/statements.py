@@ -97,6 +97,11 @@ PLAIN: Final = {
     "count on hot keys": Statement(
         _ROWS + "CALL (row) { MERGE (n:Item {id: row.id}) SET n.seen = coalesce(n.seen, 0) + 1 }", skewed
     ),
+    "upsert and link hot keys": Statement(
+        _ROWS + "CALL (row) { MERGE (a:Item {id: row.id}) SET a += row.properties "
+        "MERGE (t:Tag {id: row.number % 50}) SET t.last = row.number MERGE (a)-[:T]->(t) }",
+        skewed,
+    ),
     "upsert three nodes": Statement(_UPSERT, count=3),
 }
 
