@@ -1,7 +1,7 @@
 """Generates subqueries that read a value in a WITH and write it in a later clause, as running totals do.
 
-A read inside the SET item would make that clause run row by row, and so hide a missing mark. The graphs are large enough
-for joins by value and by range. ``u`` is unique and never changes, so no body depends on an order that is left open.
+A read inside the SET item would make that clause run row by row, and so hide a missing mark. The graphs are large
+enough for joins by value and by range. ``u`` is unique and never changes, so no body depends on an open order.
 """
 
 from dataclasses import dataclass
@@ -83,7 +83,7 @@ ENDS = ("", "", "", "RETURN sum(x) AS seen", "RETURN collect(d) AS seen")
 
 @dataclass(frozen=True)
 class Load:
-    """A statement that runs ``body`` for each of ``rows``, in transactions of ``size`` rows if it has an ``on_error``."""
+    """A statement that runs ``body`` for each of ``rows``. With an ``on_error``, it commits every ``size`` rows."""
 
     body: str
     rows: list[dict]

@@ -129,7 +129,8 @@ RUNNING_TOTALS = {
     ),
     "relationship": (
         100,
-        f"{{ {PREVIOUS} WITH d, p, p.total AS before SET d.total = before + 1 CREATE (d)-[:AFTER {{was: before}}]->(p) }}",
+        f"{{ {PREVIOUS} WITH d, p, p.total AS before SET d.total = before + 1 "
+        "CREATE (d)-[:AFTER {was: before}]->(p) }",
         "MATCH ()-[r:AFTER]->() RETURN max(r.was)",
         99,
     ),
