@@ -8,7 +8,7 @@ import pytest
 
 import memoradb
 from memoradb.core.columns import lift
-from memoradb.core.errors import DiskFull, SnapshotTooOld, WriteConflict
+from memoradb.core.errors import DiskFull, MemQLError, SnapshotTooOld, WriteConflict
 from memoradb.storage.disk.vfs_memory import Fault, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index import text_index
@@ -127,6 +127,15 @@ def test_a_statement_that_writes_the_same_elements_in_a_loop_keeps_only_their_la
         for _ in range(50):
             view.set_property(Element.NODE, everything, "v", view.property(Element.NODE, everything, "w"))
         assert reachable_bytes(view.changes.patches) < 100 * COUNT
+
+
+def test_a_failed_statement_keeps_the_block_that_it_has_overwritten(db) -> None:
+    with db.transaction() as transaction:
+        transaction.execute("MATCH (n:A) SET n.v = 1")
+        with pytest.raises(MemQLError, match="zero"):
+            transaction.execute("MATCH (n:A) SET n.v = 2 WITH count(*) AS count RETURN count / 0")
+        assert transaction.execute("MATCH (n:A) RETURN sum(n.v)").value() == COUNT
+    assert db.execute("MATCH (n:A) RETURN sum(n.v)").value() == COUNT
 
 
 @pytest.mark.parametrize(("isolation", "own"), [("snapshot", "SET n.v = 0"), ("serializable", "CREATE ({v: n.v})")])

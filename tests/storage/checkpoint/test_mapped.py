@@ -4,13 +4,16 @@ import random
 import re
 import shutil
 import zlib
+from collections import Counter
 from collections.abc import Iterator
+from datetime import date
+from itertools import cycle
 from pathlib import Path
 
 import pytest
 
 import memoradb
-from memoradb.core.errors import DiskFull, MemoryLimitExceeded, UniqueViolation
+from memoradb.core.errors import DiskFull, MemoryLimitExceeded, MemQLError, UniqueViolation
 from memoradb.fuzz.thresholds import tiny, under
 from memoradb.storage.checkpoint import files
 from memoradb.storage.checkpoint.container import SEALED_MAGIC, decode_section
@@ -230,31 +233,101 @@ def test_where_nothing_can_be_mapped_the_refusal_names_a_limit_that_is_enough(ol
         insert(db, 2)
 
 
+def test_a_stored_run_does_not_take_a_removed_value_for_zero(tmp_path):
+    count = 2 * SIZES["index.range_index.STORED_RUN_ROWS_MIN"]
+    with memoradb.open(tmp_path) as db:
+        db.execute("UNWIND range(1, $count) AS i CREATE (:A {v: i % 1000})", {"count": count})
+        db.execute("CREATE INDEX FOR (n:A) ON (n.v)")
+        db.execute("CALL db.awaitIndexes()")
+        db.checkpoint()
+        db.execute("MATCH (n:A {v: 0}) REMOVE n.v")
+        db.checkpoint()
+    assert "runs" in mapped_files(tmp_path).values()
+    with memoradb.open(tmp_path) as db:
+        assert db.execute("MATCH (n:A {v: 0}) RETURN count(*)").value() == 0
+
+
+REPEATED = {
+    "rank": [0, 1, -1],
+    "share": [0.0, 0.5],
+    "flag": [False, True],
+    "day": [date(1970, 1, 1), date(2000, 1, 1)],
+    "team": ["", "red", "blue"],
+}
+"""The values of keys whose indexes are not unique. The first is what an array holds in place of a missing value."""
+SET_REPEATED = "SET " + ", ".join(f"p.{key} = ${key}[(p.i + $fresh) % size(${key})]" for key in REPEATED)
+STEPS = [
+    *CHANGES,
+    f"{SOME} {SET_REPEATED}",
+    f"{SOME} REMOVE " + ", ".join(f"p.{key}" for key in REPEATED),
+    f"{SOME} SET p:Person",
+]
+FAILURE = "WITH count(*) AS count RETURN count / 0"
+
+
+def assert_like_the_model(db: memoradb.Database, model: memoradb.Database) -> None:
+    """Compare with a database without indexes. Seek every value, also one that no node has any more."""
+    everything = "MATCH (p) RETURN labels(p), p.i, p.number, p.email, p.bio ORDER BY p.i, p.bio, p.email"
+    assert db.execute(everything).rows == model.execute(everything).rows
+    for key, values in REPEATED.items():
+        for operator in ("=", "<="):
+            seek = f"UNWIND ${key} AS value MATCH (p:Person) WHERE p.{key} {operator} value RETURN value, p.i"
+            found, expected = (Counter(one.execute(seek, {key: values}).rows) for one in (db, model))
+            assert found == expected, seek
+    assert_like_a_scan(db)
+
+
+@pytest.mark.gate
 @pytest.mark.usefixtures("_tiny_sizes")
-@pytest.mark.parametrize("seed", range(2))
-def test_mapped_indexes_find_what_a_scan_finds_through_writes_during_checkpoints_and_kills(seed, tmp_path):
-    chance, path, fresh = random.Random(seed), tmp_path / "db", iter(range(1_000, 1_000_000, 1_000))
+@campaigns.seeds(quick=2, soak=200)
+def test_mapped_indexes_find_what_a_scan_finds_through_writes_during_checkpoints_and_kills(seeds, tmp_path):
+    for seed in seeds:
+        with memoradb.open() as model:
+            play(seed, tmp_path / str(seed), model)
+
+
+def play(seed: int, folder: Path, model: memoradb.Database) -> None:
+    """Take each step at least once in a store and in the model, between checkpoints, reopenings and kills."""
+    chance = random.Random(seed)
+    fresh = iter(range(1_000, 1_000_000, 1_000))
+    steps = cycle(chance.sample(STEPS, len(STEPS)))
+
+    def parameters() -> dict[str, object]:
+        first = chance.randrange(400)
+        return {"first": first, "last": first + chance.choice([0, 3, 60]), "fresh": next(fresh), **REPEATED}
 
     def change(probability: float = 1) -> None:
         if chance.random() < probability:
-            first = chance.randrange(400)
-            last = first + chance.choice([0, 0, 3, 60])
-            db.execute(chance.choice(CHANGES), {"first": first, "last": last, "fresh": next(fresh)})
+            statement, given = next(steps), parameters()
+            db.execute(statement, given)
+            model.execute(statement, given)
 
+    path = folder / "db"
     with memoradb.open(path, durability="relaxed") as db:
-        fill(db, 400)
+        for one in (db, model):
+            one.execute(f"{CREATE} {SET_REPEATED}", {"first": 1, "last": 400, "fresh": 0, **REPEATED})
+        for statement in [*INDEXES, *(f"CREATE INDEX FOR (p:Person) ON (p.{key})" for key in REPEATED)]:
+            db.execute(statement)
+        db.execute("CALL db.awaitIndexes()")
     assert set(mapped_files(path).values()) == KINDS
-    for turn in range(3):
+    for turn in range(4):
         with memoradb.open(path) as db:
             for _ in range(2):
-                change(0.7)
-                db.storage.checkpointer.checkpoint(lambda: change(0.005))
-                assert_like_a_scan(db)
-            for _ in range(chance.choice([1, 10])):
+                if chance.random() < 0.7:  # otherwise the indexes may not be loaded yet at the next change
+                    assert_like_the_model(db, model)
                 change()
+                with pytest.raises(MemQLError, match="zero"):
+                    db.execute(f"{chance.choice(STEPS)} {FAILURE}", parameters())
+                db.storage.checkpointer.checkpoint(lambda: change(0.005))
+            for _ in range(chance.choice([0, 1, 10])):
+                change()
+            assert_like_the_model(db, model)
             assert list(inconsistencies(db.storage.store)) == []
-            db.storage.checkpointer.stop()
-            copy_as_if_killed(path, path := tmp_path / str(turn))
+            if chance.random() < 0.5:
+                db.storage.checkpointer.stop()
+                path = copy_as_if_killed(path, folder / str(turn))
+    with memoradb.open(path) as db:
+        assert_like_the_model(db, model)
     assert check(str(path), latest=True).problems == []
 
 

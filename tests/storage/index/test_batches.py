@@ -1,6 +1,7 @@
 """Every kind of index agrees with a scan after every kind of change, in batches around the thresholds.
 
-The scan itself is compared with a model, so the blocks of the transaction and of the undo are checked too.
+The scan itself is compared with a model, so the blocks of the transaction and of the undo are checked too. Between
+the changes come a failed statement, a failed commit, a checkpoint and a reopening.
 """
 
 import random
@@ -213,12 +214,21 @@ class Writer:
             self.create(view, max(self.sizes))
 
     def roll_back(self, view: Any) -> None:
+        """Undo changes as a failed statement does. Some overwrite what the transaction has written before."""
+        slots = sorted(self.model)
+        key = self.random.choice(sorted(MAKERS))
+        self.renew(view, slots, key)
         mark = view.savepoint()
         model = deepcopy(self.model)
-        self.update(view)
-        self.fill(view)
+        self.renew(view, slots[self.random.randrange(3) :], key)
+        for change in self.random.sample([self.update, self.fill, self.relabel, self.delete, self.create], 3):
+            change(view)
         view.rollback_to(mark)
         self.model = model
+        check(view, self.element, model)
+
+    def renew(self, view: Any, slots: list[int], key: str) -> None:
+        self.write(view, slots, key, lift([MAKERS[key](next(self.numbers)) for _ in slots]))
 
     def break_a_key(self, engine: Engine) -> None:
         """Check that an update fails as a whole if its last row repeats a unique value."""
@@ -274,6 +284,10 @@ def run(seed: int, element: Element, sizes: list[int]) -> None:
             del past[:2]
             past.append((engine.snapshot(), deepcopy(writer.model)))
             engine.store.prune()
+        if number == (seed + 3) % len(changes):
+            engine.close()
+            engine = open_engine(vfs)
+            past = [(engine.snapshot(), deepcopy(writer.model))]
     for view, model in (past[0], past[-1]):
         check(view.guarded(RESTRICTED), element, {slot: row for slot, row in model.items() if row["ours"]})
     assert [problem for index in engine.store.indexes.values() for problem in index.verify(engine.store)] == []

@@ -1,16 +1,18 @@
 """Joins on inequalities and on OR return what nested loops return, in their order, without looking at all pairs."""
 
 import random
+from contextlib import ExitStack, nullcontext
 from datetime import UTC, date, datetime, timedelta, timezone
 
 import pytest
 
 import memoradb
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded, WriteConflict
-from memoradb.fuzz.thresholds import tiny
+from memoradb.fuzz.thresholds import tiny, under
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.optimize.patterns import ranges
 from memoradb.memql.session import Options
+from tests import campaigns
 
 SIZE = 400
 LOOPS = ("range_join", "index_union")
@@ -118,36 +120,95 @@ FORMS = (
     "CALL (e) {{ MATCH (r:R) WHERE {test} RETURN r ORDER BY r.lo {direction} LIMIT 2 }} RETURN e.id, r.id",
     "CALL (e) {{ MATCH (r:R) WHERE {test} RETURN r ORDER BY r.lo {direction}, r.id DESC LIMIT 1 }} RETURN e.id, r.id",
     "OPTIONAL MATCH (r:R) WHERE {test} RETURN e.id, {extreme}(r.lo)",
+    "MATCH (r:R) WHERE {test} RETURN e.id, count(*) ORDER BY e.id",
+    "MATCH (r:R) WHERE {test} RETURN e.id, r.id ORDER BY e.id, r.id",
 )
+COUNTS = [ER + f"WHERE r.lo {operator} e.lo RETURN count(*)" for operator in OPERATORS]
+"""These add up the sizes of ranges, so no filter above the join corrects a range that is too wide."""
+SOME = "UNWIND $rows AS row MATCH (n) WHERE n.id = row.id"
+CHANGES = (
+    f"{SOME} SET n = row",
+    f"{SOME} REMOVE n.lo",
+    f"{SOME} DELETE n",
+    f"{SOME} AND n:R REMOVE n:R SET n:E, n.id = -1 - n.id",
+    "UNWIND $rows AS row CREATE (r:R) SET r = row, r.id = 100 + row.id",
+)
+FAILING = f"{SOME} SET n = row REMOVE n:R WITH count(*) AS count RETURN count / 0"
+STEPS = (*CHANGES, FAILING, "checkpoint", "reopen")
 
 
-@pytest.mark.parametrize("seed", range(16))
-def test_values_of_any_type_give_the_rows_of_nested_loops_in_their_order(seed, monkeypatch):
-    rng = random.Random(seed)
+def random_rows(rng, kind, ids):
+    """Return properties with values of one kind, or sometimes of two."""
+    kinds = [kind, rng.choice(list(VALUES))] if rng.random() < 0.2 else [kind]
+    pool = [None, *(value for name in kinds for value in VALUES[name])]
+    return [{"id": id, "k": rng.randrange(2), "lo": rng.choice(pool), "hi": rng.choice(pool)} for id in ids]
+
+
+def random_join(rng, form):
+    operator = rng.choice(OPERATORS)
+    further = [f"r.{rng.choice(('lo', 'hi'))} {rng.choice(OPERATORS)} e.hi", "r.k = e.k", "r.id <> e.id"]
+    test = " AND ".join([f"r.lo {operator} e.lo", *rng.sample(further, rng.randrange(3))])
+    direction, extreme = ("DESC", "max") if "<" in operator else ("ASC", "min")
+    return E + form.format(test=test, direction=direction, extreme=extreme)
+
+
+def answer(reader, query, **arguments):
+    return repr(reader.execute(query, **arguments).rows).replace("-0.0", "0.0")  # `max` may return either
+
+
+def assert_like_nested_loops(db, query):
+    expected = answer(db, query, options=Options(disabled_rules=LOOPS))
+    assert answer(db, query) == expected, query
+    assert answer(db, query, options=Options(batch_rows=1)) == expected, query
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize("kind", VALUES)
+@campaigns.seeds(quick=1, soak=100)
+def test_values_of_any_type_give_the_rows_of_nested_loops_after_any_step(kind, seeds, tmp_path, monkeypatch):
     monkeypatch.setattr(ranges, "PAIRS_MIN", 0)
-    kind = list(VALUES)[seed % len(VALUES)]
+    for seed in seeds:
+        rng = random.Random(f"{kind} {seed}")
+        with tiny(rng.sample(under("memql.exec.ranges."), rng.randrange(3))):
+            play(rng, kind, tmp_path / str(seed))
 
-    def rows(count):
-        kinds = [kind, rng.choice(list(VALUES))] if rng.random() < 0.4 else [kind]
-        pool = [None, *(value for name in kinds for value in VALUES[name])]
-        return [{"id": i, "k": rng.randrange(2), "lo": rng.choice(pool), "hi": rng.choice(pool)} for i in range(count)]
 
-    small = ["memql.exec.ranges.range_table.BLOCK_BITS", "memql.exec.ranges.range_table.DENSE_RATIO"][: seed % 3]
-    with tiny(small), memoradb.open() as db:
-        db.execute("UNWIND $rows AS row CREATE (e:E) SET e = row", {"rows": rows(20)})
-        db.execute("UNWIND $rows AS row CREATE (r:R) SET r = row", {"rows": rows(50)})
-        if seed % 4 == 3:
+def play(rng, kind, path):
+    """Take each step once. Some statements are repeated, so that their plans outlive the changes."""
+    with ExitStack() as stack:
+        db = stack.enter_context(memoradb.open(path, durability="relaxed"))
+        db.execute("UNWIND $rows AS row CREATE (e:E) SET e = row", {"rows": random_rows(rng, kind, range(20))})
+        db.execute("UNWIND $rows AS row CREATE (r:R) SET r = row", {"rows": random_rows(rng, kind, range(50))})
+        if rng.random() < 0.3:
             db.execute(INDEX)
-        for form in FORMS:
-            operator = rng.choice(OPERATORS)
-            further = [f"r.{rng.choice(('lo', 'hi'))} {rng.choice(OPERATORS)} e.hi", "r.k = e.k", "r.id <> e.id"]
-            test = " AND ".join([f"r.lo {operator} e.lo", *rng.sample(further, rng.randrange(3))])
-            direction, extreme = ("DESC", "max") if "<" in operator else ("ASC", "min")
-            query = E + form.format(test=test, direction=direction, extreme=extreme)
-            expected = run(db, query, LOOPS)[0]
-            assert "RangeJoin" in str(db.execute("EXPLAIN " + query).summary.plan)
-            for batch_rows in (None, 1):
-                assert run(db, query, batch_rows=batch_rows)[0] == expected, query
+        joins = [random_join(rng, form) for form in FORMS]
+        for query in (*COUNTS, *joins):
+            assert "RangeJoin" in str(db.execute("EXPLAIN " + query).summary.plan), query
+            assert_like_nested_loops(db, query)
+
+        for step in rng.sample(STEPS, len(STEPS)):
+            queries = [rng.choice(COUNTS), rng.choice(joins), random_join(rng, rng.choice(FORMS))]
+            if step == "checkpoint":
+                db.checkpoint()
+            elif step == "reopen":
+                db.close()
+                db = stack.enter_context(memoradb.open(path, durability="relaxed"))
+            else:
+                with db.transaction() as transaction:
+                    with pytest.raises(MemQLError, match="zero") if step == FAILING else nullcontext():
+                        transaction.execute(step, {"rows": random_rows(rng, kind, rng.sample(range(50), 8))})
+                    uncommitted = [answer(transaction, query) for query in queries]
+                assert uncommitted == [answer(db, query) for query in queries], queries
+            for query in queries:
+                assert_like_nested_loops(db, query)
+
+
+def test_a_count_leaves_out_nan_on_both_sides():
+    with memoradb.open() as db:
+        db.execute("UNWIND range(0, 999) AS i WITH CASE i WHEN 0 THEN 0.0 / 0 ELSE 1.0 * i END AS t CREATE (:A {t: t})")
+        query = "MATCH (a:A), (b:A) WHERE b.t > a.t RETURN count(*)"
+        assert "RangeJoin" in str(db.execute("EXPLAIN " + query).summary.plan)
+        assert db.execute(query).value() == 999 * 998 // 2
 
 
 @pytest.mark.parametrize(
