@@ -22,6 +22,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``,
   ``mappings`` (the mapped files that Windows cannot remove), ``machine`` (what the system allows and reports).
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
+  ``atomic_write`` replaces a file all at once.
   ``clock_jumps`` tells a wrong clock from time that has passed.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
   ``git`` runs git, and ``git_history`` reads what a branch has and has reverted.

@@ -133,18 +133,13 @@ class HookFolder:
         return True
 
     def _replace(self, name: str, data: bytes, is_durable: bool = True) -> None:
+        from .atomic_write import AtomicWrite  # most runs of the hook write nothing
+
         for folder in (self._path, os.path.dirname(self.path(name))):
             os.makedirs(folder, mode=0o700, exist_ok=True)
-        temporary = f"new-{os.getpid()}-{os.urandom(4).hex()}"
-        try:
-            with open(self.path(temporary), "wb") as file:
-                file.write(data)
-                if is_durable:
-                    file.flush()
-                    os.fsync(file.fileno())
-            os.replace(self.path(temporary), self.path(name))
-        finally:
-            self.remove(temporary)
+        temporary = self.path(f"new-{os.urandom(8).hex()}")  # beside the file, it would be listed as a note
+        with AtomicWrite(self.path(name), sync=os.fsync if is_durable else None, temporary=temporary) as file:
+            file.write(data)
 
     def remove(self, name: str) -> None:
         """Remove a file, if there is one."""

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 from msgspec import Struct
 
+from .atomic_write import AtomicWrite
 from .errors import ConfigurationError
 from .extras import import_extra
 
@@ -66,11 +67,8 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
                 if self.command:
                     source = msgspec.structs.replace(source, search_path=os.environ.get("PATH"), folder=os.getcwd())
                 os.makedirs(os.path.dirname(note), mode=0o700, exist_ok=True)
-                with open(f"{note}.tmp", "wb") as file:
+                with AtomicWrite(note, sync=os.fsync) as file:
                     file.write(msgspec.json.encode(source))
-                    file.flush()
-                    os.fsync(file.fileno())
-                os.replace(f"{note}.tmp", note)
             except OSError as error:
                 raise ConfigurationError(f"{note} cannot be written: {error.strerror}.") from None
 

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import msgspec
 
+from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.memql.administration.catalogue import Token
@@ -139,13 +140,10 @@ def _changing(directory: str) -> Iterator[dict[str, Token]]:
     try:
         tokens = {token.name: token for token in read_tokens(directory)}
         yield tokens
-        part = Path(f"{path}.tmp")
-        part.unlink(missing_ok=True)
-        with open(part, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+        temporary = f"{path}.tmp"  # a name that the data directory knows, should a crash leave the file
+        Path(temporary).unlink(missing_ok=True)
+        with AtomicWrite(path, sync=sync_descriptor, temporary=temporary) as file:
             file.write(msgspec.json.format(msgspec.json.encode(list(tokens.values()))) + b"\n")
-            file.flush()
-            sync_descriptor(file.fileno())
-        part.replace(path)
         RealVfs().sync_directory(directory)
     except OSError as error:
         raise translate(error, path) from error

@@ -7,7 +7,6 @@ prompt, and loses the others' when the turn ends or when they are erased.
 from __future__ import annotations
 
 import os
-import tempfile
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -15,6 +14,7 @@ from typing import Final
 
 import msgspec
 
+from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.hook_folder import ENDED, OPEN, HookFolder
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.exchange.typed_text import own_words, prompt_words
@@ -71,10 +71,8 @@ class Waiting:
         folder = self._path.parent
         for directory in (folder.parent, folder):
             directory.mkdir(0o700, parents=True, exist_ok=True)
-        descriptor, temporary = tempfile.mkstemp(dir=folder)
-        with open(descriptor, "wb") as file:
+        with AtomicWrite(self._path) as file:
             file.write(msgspec.json.encode(turns))
-        os.replace(temporary, self._path)
 
     def _remove_old(self, now: datetime) -> None:
         for path in self._path.parent.iterdir():

@@ -223,6 +223,7 @@ def test_the_process_imports_no_slow_module(store, database):
     patient += "del sys.argv[1:3]; runpy.run_module('memoradb', run_name='__main__')"
     printed = run_process(store, CLAUDE, python=["-X", "importtime", "-c", patient]).partition("| site\n")[2].split()
     assert "memoradb.sharing.knock" in printed and not {"typing", "re", "json", "socket", "click"} & set(printed)
+    assert "memoradb.core.atomic_write" not in printed
 
 
 def test_a_background_holder_captures_serves_commands_and_yields_to_a_program(store):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -11,6 +10,7 @@ from typing import IO, Final
 
 import numpy as np
 
+from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import Node, Path, Relationship, Value
@@ -157,19 +157,13 @@ def writing(path: str, mode: int = 0o666) -> Iterator[IO[bytes]]:
     """
     if os.path.exists(path) and not (os.path.isfile(path) or os.path.islink(path)):
         raise ArgumentError(f"{path} cannot be written: it is not a regular file.")
+    # Not hidden, so that people find what a killed export has left.
     partial = os.path.join(os.path.dirname(path), f"export-{os.urandom(8).hex()}.part")
     try:
-        with open(partial, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
-            if os.path.isfile(path):
-                shutil.copymode(path, partial)  # a private file stays private
+        with AtomicWrite(path, mode=mode, keeps_mode=True, temporary=partial) as file:
             yield file
-        os.replace(partial, path)
-    except BaseException as error:
-        if os.path.exists(partial):
-            os.remove(partial)
-        if isinstance(error, OSError):
-            raise ArgumentError(f"{path} cannot be written: {error}.") from error
-        raise
+    except OSError as error:
+        raise ArgumentError(f"{path} cannot be written: {error}.") from error
 
 
 def empty_directory(path: str | os.PathLike[str]) -> str:

@@ -6,13 +6,13 @@ The consent is a file beside the watch list, and only ``memoradb install`` write
 from __future__ import annotations
 
 import os
-import tempfile
 from pathlib import Path
 
 import msgspec
 
 import memoradb
 from memoradb.clients.declaration import Kept
+from memoradb.core.atomic_write import AtomicWrite
 from memoradb.exchange.report import Report
 from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
 from memoradb.server.client.assistant import Remote
@@ -128,7 +128,5 @@ def _write(path: str, content: bytes) -> None:
     folder = Path(path).parent
     for directory in (folder.parent, folder):
         directory.mkdir(0o700, parents=True, exist_ok=True)
-    descriptor, temporary = tempfile.mkstemp(dir=folder)
-    with open(descriptor, "wb") as file:
+    with AtomicWrite(path) as file:
         file.write(content)
-    os.replace(temporary, path)

@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import os
 import re
-import sys
-import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from hashlib import blake2b
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.own_store import own_store
 
 from . import NAME
@@ -198,19 +197,6 @@ def _write(path: Path, text: str | None) -> None:
         path.unlink(missing_ok=True)
         return
     path.parent.mkdir(parents=True, exist_ok=True)
-    descriptor, temporary = tempfile.mkstemp(prefix=".", dir=path.parent)
-    try:
-        with open(descriptor, "wb") as file:
-            file.write(text.encode())
-            file.flush()
-            sync_descriptor(descriptor)
-        if path.exists():
-            status = path.stat()
-            if sys.platform != "win32":
-                os.chown(temporary, status.st_uid, status.st_gid)
-            os.chmod(temporary, status.st_mode)
-        elif text.startswith("#!"):
-            os.chmod(temporary, 0o700)
-        os.replace(temporary, path)
-    finally:
-        Path(temporary).unlink(missing_ok=True)
+    mode = 0o700 if text.startswith("#!") else 0o600
+    with AtomicWrite(path, mode=mode, keeps_mode=True, keeps_owner=True, sync=sync_descriptor) as file:
+        file.write(text.encode())
