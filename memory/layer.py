@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 COUNTED_MAX: Final = 100
 """The results beyond its limit up to which the rest of a list is counted for a model."""
 
-_INTERNAL: Final = Operations("""
+_WITHOUT_METHOD: Final = Operations("""
     capture.capture capture.may_say embedding.embedder embedding.reembed entities.changeEntities
     entities.readEntities health.health off_record.kept_out off_record.leave_out remind.deliver remind.remind
     repositories.follow_repository transfer.adopt transfer.adopted transfer.end_documents transfer.enlist
@@ -50,7 +50,7 @@ _INTERNAL: Final = Operations("""
     transfer.errata transfer.too_old_among turns.erased_turns turns.link_turns turns.withhold_turns
 """)
 """The operations that are no methods of ``db.memory``."""
-_ALL: Final = ChainMap(_INTERNAL, OPERATIONS)  # pyright: ignore[reportArgumentType]
+_ALL: Final = ChainMap(_WITHOUT_METHOD, OPERATIONS)  # pyright: ignore[reportArgumentType]
 
 
 class MemoryLayer(State):
@@ -189,6 +189,7 @@ def _declaration(operation: Operation[Any, Any]) -> Procedure:
         optional=optional,
         action=operation.action,
         catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
+        is_internal=operation.is_internal,
     )
 
 

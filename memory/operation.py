@@ -119,8 +119,10 @@ class Operation(Generic[P, R]):
         prepare: Prepare | None = None,
         postpones: bool = False,
         rearranges: bool = False,
+        is_internal: bool = False,
     ) -> None:
         self.postpones, self.rearranges = postpones, rearranges
+        self.is_internal = is_internal
         self._prepare = prepare
         self.stages, self.action = stages, action
         self.function: Callable[..., Any] = function
@@ -357,6 +359,7 @@ def operation(
     action: Action = Action.READ,
     postpones: bool = False,
     rearranges: bool = False,
+    is_internal: bool = False,
 ) -> _Decorator:
     """Declare a function as an operation.
 
@@ -373,10 +376,11 @@ def operation(
         prepare: converts required inputs, by name, before the client sends them.
         postpones: whether it answers with a notice while changes from other machines are being applied.
         rearranges: whether its changes need no search for the messages that repeat them, as in undoing and merging.
+        is_internal: whether only MemoraDB's own commands and hooks call it, so that users are not offered it.
     """
 
     def declare(function: Callable[..., Any], /) -> Operation[..., Any]:
-        return Operation(function, writes, rows, stages, action, prepare, postpones, rearranges)
+        return Operation(function, writes, rows, stages, action, prepare, postpones, rearranges, is_internal)
 
     return declare
 

@@ -41,7 +41,7 @@ class Progress(Wanted):
     outdated: Annotated[bool, "Whether the wanted model runs without the length or prompts in its folder."] = False
 
 
-@operation(writes=True, action=Action.CHOOSE_MODEL)
+@operation(writes=True, action=Action.CHOOSE_MODEL, is_internal=True)
 def reembed(
     call: Call,
     model: Annotated[str, "A name on the hub or at the endpoint, or a folder. `none` turns embedding off."],

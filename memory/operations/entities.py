@@ -37,7 +37,7 @@ class Changed(Written):
     masked: Masked = None
 
 
-@operation()
+@operation(is_internal=True)
 def readEntities(
     call: Call,
     *,
@@ -53,7 +53,7 @@ def readEntities(
     return Response(Entities(*to_builtins((entities, relations))), given)
 
 
-@operation(writes=True)
+@operation(writes=True, is_internal=True)
 def changeEntities(
     call: Call,
     change: Annotated[Change | str, "The tool's name."],

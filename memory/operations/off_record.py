@@ -27,7 +27,7 @@ class LeftOut(Struct):
     hidden: Annotated[int, "Number of memories that were hidden."]
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def leave_out(
     call: Call,
     keys: Annotated[list[str], "The keys that the turns' messages have if they are stored."],
@@ -59,7 +59,7 @@ class Exclusion(Struct):
     extent: Annotated[str | None, "`session`, `previous`, `turn`, or none if the turn may be captured."]
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def kept_out(
     call: Call,
     sessions: Annotated[list[str], "The client's ids of a session and of those that it was forked from."],

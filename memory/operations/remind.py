@@ -171,7 +171,7 @@ def remind(
     return Response(Reminder(composed.text, composed.ids, composed.fit), composed.given)
 
 
-@operation(postpones=True)
+@operation(postpones=True, is_internal=True)
 def deliver(
     call: Call,
     event: Annotated[str, "An id of the hook's event."],

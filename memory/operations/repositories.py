@@ -30,7 +30,7 @@ class Followed(Written):
     text: Annotated[str, "What the model is told if the project may have had another name; else empty."]
 
 
-@operation(writes=True)
+@operation(writes=True, is_internal=True)
 def follow_repository(
     call: Call,
     name: Annotated[str, "The name that the repository's remote gives its project."],

@@ -28,7 +28,7 @@ from ..transfer.declarations import (
 From = Annotated[Origin | None, "The source that the memories belong to."]
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def adopt(
     call: Call,
     documents: Annotated[list[Document], "The conversations or notes."],
@@ -42,7 +42,7 @@ def adopt(
     return adopt_documents(call, documents, source)
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def match_sources(
     call: Call, items: Annotated[list[tuple[str, Any, Any]], "The key, space and part of some items."]
 ) -> list[Match]:
@@ -52,7 +52,7 @@ def match_sources(
     return matches(call, items)
 
 
-@operation(writes=True)
+@operation(writes=True, is_internal=True)
 def enlist(
     call: Call,
     source: Annotated[Origin, "The source."],
@@ -66,7 +66,7 @@ def enlist(
     return enlist_keys(call, source, keys, space)
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def finish_source(
     call: Call,
     id: Annotated[str, "The source that was imported."],
@@ -87,7 +87,7 @@ class Among(Struct):
     has_erased: Annotated[bool, "Whether the store has erased any memory."]
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def erased_among(call: Call, items: Annotated[list[Item], "Messages that are about to be captured."]) -> Among:
     """Find the messages that were erased, by their times or sessions."""
     if not (erased := Erased(call)):
@@ -101,7 +101,7 @@ class Aged(Struct):
     places: Annotated[list[int], "The positions of the messages that are too old."]
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def too_old_among(call: Call, items: Annotated[list[Item], "Whole turns that are about to be captured."]) -> Aged:
     """Find the messages that a rule of retention would delete at once."""
     return Aged(sorted(too_old(call, [{**item, "space": written(call, item.get("space"))} for item in items])))
@@ -113,7 +113,7 @@ class Beside(Struct):
     characters: Annotated[int, "The sum of the different lengths of the erased texts."]
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def erased_beside(call: Call, items: Annotated[list[Item], "Items with a session and without a time."]) -> Beside:
     """Measure what was erased in the sessions of some items."""
     return Beside(Erased(call).characters_beside(_identities(call, items).values()))
@@ -127,7 +127,7 @@ def _identities(call: Call, items: list[Item]) -> dict[int, Identity]:
     return {place: Identity.of_new(item) for place, item in own}
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) -> list[Adopted]:
     """List the imported documents that can change."""
     from ..transfer.importing import adopted_documents
@@ -135,7 +135,7 @@ def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) 
     return adopted_documents(call, rights.home if space is None and (rights := call.context.caller.spaces) else space)
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def end_documents(
     call: Call,
     ids: Annotated[list[str], "The documents that were deleted."],
@@ -157,7 +157,7 @@ class Exported(Struct):
     errata: Annotated[str, "The value of its property `errata`."]
 
 
-@operation(writes=False)
+@operation(writes=False, is_internal=True)
 def errata(
     call: Call,
     nodes: Annotated[list[int], "The ids of some nodes that are being exported."],
@@ -172,7 +172,7 @@ def errata(
     return [Exported(node, found.stored()) for node, found in errata_of(call, nodes, spaces)]
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def restore(
     call: Call,
     nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],

@@ -36,7 +36,7 @@ class Linked(Struct):
     turns: Annotated[int, "Number of turns that were looked at."]
 
 
-@operation(writes=True)
+@operation(writes=True, is_internal=True)
 def link_turns(call: Call, turns: Annotated[list[StoringTurn], "The turns."], *, space: _Space = None) -> Linked:
     """Link captured turns to the memories that they have stored."""
     for turn in turns:
@@ -45,7 +45,7 @@ def link_turns(call: Call, turns: Annotated[list[StoringTurn], "The turns."], *,
     return Linked(len(turns))
 
 
-@operation(writes=True, rearranges=True)
+@operation(writes=True, rearranges=True, is_internal=True)
 def withhold_turns(
     call: Call,
     session: _Session,
@@ -93,7 +93,7 @@ class ErasedTurns(Struct):
     places: Annotated[list[int], "The positions of the turns that stay out."]
 
 
-@operation(writes=True)
+@operation(writes=True, is_internal=True)
 def erased_turns(
     call: Call, session: _Session, turns: Annotated[list[NewTurn], "Its turns, in order."], *, space: _Space = None
 ) -> ErasedTurns:

@@ -94,7 +94,7 @@ class GraphCatalog:
         return self._procedures.lookup(name)
 
     def procedure_names(self) -> Sequence[str]:
-        return [p.name for p in self._procedures]
+        return [p.name for p in self._procedures if not p.is_internal]
 
     def has_user_procedures(self) -> bool:
         return self._procedures.has_user_defined

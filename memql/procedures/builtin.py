@@ -68,6 +68,8 @@ def _described(fields: Iterable[tuple[str, str]]) -> list[Value]:
 def _procedures(context: Context) -> Rows:
     """List all procedures."""
     for known in context.procedures:
+        if known.is_internal:
+            continue
         yield {
             "name": known.name,
             "signature": known.signature,

@@ -173,6 +173,8 @@ class Procedure(Struct, frozen=True):
     is_vector_search: bool = False
     """Whether it takes an index, a count and a vector, and yields the hits of the view's ``vector_search``."""
     is_user_defined: bool = False
+    is_internal: bool = False
+    """Whether SHOW PROCEDURES, completion and suggestions leave it out. It can be called like any other."""
 
     @property
     def is_void(self) -> bool:
@@ -404,6 +406,7 @@ def make_procedure(
     action: Action = Action.READ,
     awaits_purge: bool = False,
     catch_up: CatchUp = CatchUp.AT_FIRST,
+    is_internal: bool = False,
 ) -> Procedure:
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
@@ -419,6 +422,7 @@ def make_procedure(
         action,
         awaits_purge=awaits_purge,
         catch_up=catch_up,
+        is_internal=is_internal,
     )
 
 

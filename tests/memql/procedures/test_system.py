@@ -1,5 +1,8 @@
 """What Neo4j's clients ask when they start, and the words that they look for in errors."""
 
+import re
+from pathlib import Path
+
 import pytest
 
 import memoradb
@@ -7,6 +10,7 @@ from memoradb.core.caller import Caller
 from memoradb.core.errors import MemQLError, UniqueViolation
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
+from memoradb.memql.syntax.completion import complete, read_names
 
 BOLT = Options(caller=Caller(protocol="bolt", address="127.0.0.1"), origin=Origin(reason="a check"))
 
@@ -42,6 +46,22 @@ def test_further_columns_come_only_with_yield(db, what, columns):
     further = set(db.execute(f"SHOW {what} YIELD {columns}").columns)
     assert further < set(db.execute(f"SHOW {what} YIELD *").columns)
     assert further.isdisjoint(db.execute(f"SHOW {what}").columns)
+
+
+def test_exactly_the_procedures_that_no_page_names_are_internal(db):
+    manual = "".join(page.read_text("utf-8") for page in (Path(__file__).parents[3] / "docs").rglob("*.md"))
+    documented = set(re.findall(r"\bmemory\.\w+", manual))
+    declared = {procedure.name for procedure in db.query_engine.procedures if procedure.name.startswith("memory.")}
+    shown = {name for (name,) in db.execute("SHOW PROCEDURES YIELD name WHERE name STARTS WITH 'memory.'")}
+    assert shown == declared & documented
+    assert set(complete("CALL memory.", read_names(db.execute, []))[1]) == shown
+
+
+def test_an_internal_procedure_can_be_called_but_is_not_suggested(db):
+    assert db.execute("CALL memory.matchSources([])").rows == []
+    with pytest.raises(MemQLError, match="no procedure") as refused:
+        db.execute("CALL memory.matchSource([])")
+    assert "matchSources" not in refused.value.hint
 
 
 def test_further_columns_describe_their_row(db):
