@@ -644,6 +644,14 @@ class DatabaseNotFound(ConfigurationError):
     gqlstatus = "22N51"
 
 
+class EmbedderUnavailable(MemoraDBError):
+    """The embedding service is away, overloaded or still starting."""
+
+    code = "Neo.TransientError.General.EmbedderUnavailable"
+    gqlstatus = "50N00"
+    retryable = True
+
+
 class AuthenticationError(MemoraDBError):
     """Credentials are missing or wrong."""
 

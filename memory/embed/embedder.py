@@ -11,35 +11,32 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core import sections
-from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.errors import ArgumentError, ConfigurationError, EmbedderUnavailable
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 
 TEXT_MAX: Final = 4_000
 """Characters of each text passed to the embedder. Models only read the first few hundred words."""
 
 
-class Outage(ConfigurationError):
-    """An embedder fails for a reason that is known not to be the text, such as a rate limit.
+class Outage(EmbedderUnavailable):
+    """A service fails for a reason that passes and is not the text, such as a rate limit.
 
     Attributes:
-        is_passing: the same request may succeed later.
-        is_busy: the service itself says so, which is worth a long wait.
+        is_busy: the service itself says that it will pass, which is worth a long wait.
         is_limited: it says that a rate limit is exceeded, which a smaller request may not do.
         retry_seconds: the wait that it asks for.
     """
 
     def __init__(
-        self,
-        message: str,
-        *,
-        is_passing: bool = False,
-        is_busy: bool = False,
-        is_limited: bool = False,
-        retry_seconds: float = 0,
+        self, message: str, *, is_busy: bool = False, is_limited: bool = False, retry_seconds: float = 0
     ) -> None:
         super().__init__(message)
-        self.is_passing, self.is_busy, self.is_limited = is_passing, is_busy, is_limited
+        self.is_busy, self.is_limited = is_busy, is_limited
         self.retry_seconds = retry_seconds
+
+
+class Misconfigured(ConfigurationError):
+    """A service refuses any text until a person acts, as with a wrong key or model."""
 
 
 class Embedded(NamedTuple):

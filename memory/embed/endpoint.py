@@ -17,7 +17,7 @@ import msgspec
 from memoradb.core.errors import ConfigurationError
 
 from ..model_server import ModelServer, Response
-from .embedder import Embedded, Outage
+from .embedder import Embedded, Misconfigured, Outage
 from .patience import ATTEMPTS, BRIEF_SECONDS_MAX, BriefPatience, Patience
 
 TIMEOUT_SECONDS: Final = 60.0
@@ -38,7 +38,7 @@ class _Answer(msgspec.Struct):
 
 
 class Endpoint:
-    """An embedding function that asks a server, and raises ``ConfigurationError`` if that fails."""
+    """An embedding function that asks a server. It raises ``Outage`` or ``ConfigurationError`` if that fails."""
 
     def __init__(self, url: str, model: str) -> None:
         self._server, self._model = ModelServer(url, "MEMORADB_EMBEDDER"), model
@@ -84,7 +84,7 @@ class Endpoint:
         """Send the first texts. Return them with the answer, or with a refusal that they have caused.
 
         A batch above a whole period's allowance never passes. So one shrinks if it exceeds the rate limit again after a
-        pause, or if the pause cannot be made. Any other failure raises ``Outage``.
+        pause, or if the pause cannot be made. Any other failure is raised.
         """
         failures, was_limited = 0, False
         while True:
@@ -92,8 +92,6 @@ class Endpoint:
             try:
                 response = self._attempt(batch, failures)
             except Outage as outage:
-                if not outage.is_passing:
-                    raise
                 failures += 1
                 can_shrink = outage.is_limited and len(batch) > 1
                 if can_shrink and was_limited:
@@ -130,38 +128,34 @@ class Endpoint:
             if response.status == 200 or _names_size(response):
                 return response
             if response.is_passing and failures + 1 < ATTEMPTS and not self._fails_on_texts:
-                raise self._outage(response)
+                raise self._failure(response)
             if (probe := self._post(["text"])).status != 200:
-                raise self._outage(probe)
+                raise self._failure(probe)
             response = self._post(texts)
         self._fails_on_texts |= response.is_passing  # a pause for each half would add up to minutes
         return response
 
     def _post(self, texts: list[str]) -> Response:
-        """Send one request. Raise ``Outage`` for a failure that the texts cannot have caused."""
+        """Send one request. Raise a failure that the texts cannot have caused."""
         try:
             response = self._server.post("embeddings", {"model": self._model, "input": texts}, TIMEOUT_SECONDS)
         except (OSError, HTTPException) as error:
             reason = self._server.quoted(str(getattr(error, "reason", error)))
-            raise Outage(self._about(f"did not answer: {reason}"), is_passing=True) from None
+            raise Outage(self._about(f"did not answer: {reason}")) from None
         status = response.status
         if status == 200 and not response.is_page:
             return response
         if status in (400, 413, 422) or (status >= 500 and not response.is_busy):
             return response
-        raise self._outage(response)
+        raise self._failure(response)
 
-    def _outage(self, response: Response) -> Outage:
+    def _failure(self, response: Response) -> Outage | Misconfigured:
+        message = self._about(self._server.refusal(response))
+        if not response.is_passing:
+            return Misconfigured(message)
         # A proxy's page with status 503 means that the service behind it is down, rather than busy.
         is_busy = response.is_busy and (response.status == 429 or not response.is_page)
-        message = self._about(self._server.refusal(response))
-        return Outage(
-            message,
-            is_passing=response.is_passing,
-            is_busy=is_busy,
-            is_limited=response.status == 429,
-            retry_seconds=response.retry_seconds,
-        )
+        return Outage(message, is_busy=is_busy, is_limited=response.status == 429, retry_seconds=response.retry_seconds)
 
     def _error(self, what: str) -> ConfigurationError:
         return ConfigurationError(self._about(self._server.quoted(what)))

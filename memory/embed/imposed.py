@@ -32,8 +32,8 @@ class ImposedEmbedder:
 
     def __init__(self, choice: Choice) -> None:
         self.choice = choice
-        self.error: str | None = None
-        """Why the model has not worked yet."""
+        self.error: Exception | None = None
+        """Why the model has not worked yet. None during the first attempt."""
         self.record: str | None = None
         """Once the model has worked, the value for the note ``WANTED``."""
         self._earlier_record: str | None = None
@@ -80,7 +80,7 @@ class ImposedEmbedder:
             except Exception as error:  # third-party code may raise anything
                 if self.error is None:
                     _log.warning("The server's embedding model fails, and will be retried. %s", error)
-                self.error = str(error)
+                self.error = error
             else:
                 self.error = None
                 self._works.set()

@@ -66,7 +66,7 @@ class StatementPatience:
         now_ns = self._clock.monotonic_ns()
         if now_ns + outage.retry_seconds * 1e9 >= self._end_ns:
             bound = "its time limit" if self._has_limit else f"{STALL_SECONDS:.0f} seconds without progress"
-            raise Outage(f"{outage.message} The statement cannot wait beyond {bound}.", is_passing=True)
+            raise Outage(f"{outage.message} The statement cannot wait beyond {bound}.")
         pause_ns = int(service_pause_seconds(failures, outage.retry_seconds, *_PAUSE_SECONDS) * 1e9)
         until_ns = min(now_ns + pause_ns, self._end_ns)
         while (left_ns := until_ns - self._clock.monotonic_ns()) > 0:

@@ -22,7 +22,14 @@ from memoradb.core import limits
 from memoradb.core.allocation import counted, require
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, take_or_null
-from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, MemoraDBError, TypeMismatch
+from memoradb.core.errors import (
+    ArgumentError,
+    ConfigurationError,
+    EmbedderUnavailable,
+    LimitError,
+    MemoraDBError,
+    TypeMismatch,
+)
 from memoradb.core.queueing import FairSemaphore
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
@@ -30,7 +37,7 @@ from memoradb.core.vector_columns import float_lists
 from memoradb.memql.notifications import NotificationKind
 
 from .choice import WANTED, Chosen
-from .embedder import TEXT_MAX, Embedded, Embedder, Outage, checked_vectors
+from .embedder import TEXT_MAX, Embedded, Embedder, checked_vectors
 from .models import Model
 from .patience import Patience, StatementPatience
 from .questions import RUNNING_MAX
@@ -42,7 +49,6 @@ if TYPE_CHECKING:
 PURPOSES: Final = ("document", "question")
 CHECK_SECONDS: Final = 0.01
 """Interval between the cancellation checks of a statement that waits for the model."""
-TRANSIENT_CODE: Final = "Neo.TransientError.General.EmbedderUnavailable"
 
 _Request: TypeAlias = tuple[str, str]
 """A text and its purpose."""
@@ -151,7 +157,7 @@ class StatementEmbedder:
             record = imposed.record_for(source)
             upkeep = None if record is None else source.start(record)
         else:
-            raise _failure(context, ConfigurationError(imposed.error or "The server is still loading it."))
+            raise _failure(context, imposed.error or EmbedderUnavailable("The server is still loading it."))
         if upkeep is None:
             raise _no_model()
         if dimensions := upkeep.recorded_dimensions:
@@ -260,12 +266,12 @@ def _no_model() -> ConfigurationError:
     )
 
 
-def _failure(context: Context, error: BaseException) -> ConfigurationError:
+def _failure(context: Context, error: BaseException) -> ConfigurationError | EmbedderUnavailable:
     reason, hint = (error.message, error.hint) if isinstance(error, MemoraDBError) else (repr(error), None)
     if context.caller.is_restricted:  # as in `memory.embedder`; the reason has the server's addresses and paths
         reason, hint = "The owner of the database can see why.", None
     message = f"The embedding model gave no vectors. {reason}"
-    if isinstance(error, Outage) and error.is_passing:  # the class is the one that released programs catch
+    if isinstance(error, EmbedderUnavailable):
         hint = "Run the statement again later. While the database stays open, it reuses the vectors that have arrived."
-        return ConfigurationError(message, hint=hint, code=TRANSIENT_CODE)
+        return EmbedderUnavailable(message, hint=hint)
     return ConfigurationError(message, hint=hint)

@@ -26,7 +26,7 @@ from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element, GraphView
 
 from ..model.cues import EMBEDDED, with_cues
-from .embedder import TEXT_MAX, Embedder, Outage, checked_vectors
+from .embedder import TEXT_MAX, Embedder, Misconfigured, Outage, checked_vectors
 from .index import CURRENT, missing_vector_index
 
 if TYPE_CHECKING:
@@ -141,7 +141,7 @@ class VectorUpkeep:
 
     def _works(self, error: Exception) -> bool:
         """Return whether the embedder works for another text after an error, which was then caused by the texts."""
-        if isinstance(error, Outage):
+        if isinstance(error, Outage | Misconfigured):
             return False
         self._probes += 1  # a new text each time, since an embedder may have a cache
         try:

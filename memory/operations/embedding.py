@@ -79,7 +79,8 @@ def embedder(call: Call) -> Progress:
     questions, wanted = questions_of(call.state), chosen and chosen.upkeep(WANTED)
     active = questions.name if questions else None
     if chosen and (imposed := chosen.imposed) and not imposed.is_chosen_in(chosen):
-        error = None if call.context.caller.is_restricted else imposed.error
+        failure = imposed.error
+        error = None if failure is None or call.context.caller.is_restricted else str(failure)
         return Progress(imposed.choice.name, active, ready=False, error=error)
     if wanted is None:
         return Progress(None, active) if call.context.caller.is_restricted else _progress_of_passed(call, active)

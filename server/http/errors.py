@@ -28,6 +28,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.ProtocolError, 400),
     (errors.DatabaseNotFound, 404),
     (errors.ConfigurationError, 400),
+    (errors.EmbedderUnavailable, 503),
     (errors.TargetUnavailable, 503),
     (errors.BackupError, 409),
     (errors.ForeignDirectory, 409),

@@ -14,7 +14,7 @@ from memoradb.core import errors
 from memoradb.core.error_table import FAULTS, GQLSTATUS
 from memoradb.core.errors import MemoraDBError, MemQLError, SemanticError, UndefinedVariable
 from memoradb.core.spans import Position, Span, position_of, render_caret, shortened
-from memoradb.memory.embed.embedder import Outage
+from memoradb.memory.embed.embedder import Misconfigured, Outage
 from memoradb.server.formats.answers import remote_error
 from tests.external import OPENCYPHER_KIT
 
@@ -128,7 +128,8 @@ def test_what_cannot_be_shown_is_replaced() -> None:
     ("raised", "public"),
     [
         (Damaged, errors.BackupError),
-        (Outage, errors.ConfigurationError),
+        (Misconfigured, errors.ConfigurationError),
+        (Outage, errors.EmbedderUnavailable),
         (Vanished, errors.TargetUnavailable),
         (errors.DiskFull, errors.DiskFull),
     ],

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 import memoradb
 from memoradb.cli.memory import memory
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, EmbedderUnavailable
 from memoradb.memory import model_server
 from memoradb.memory.embed import endpoint, questions, switching
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
@@ -183,7 +183,7 @@ def test_requests_are_retried_halved_and_cached(served):
 
 def test_a_request_has_a_time_limit(served, monkeypatch):
     monkeypatch.setattr(model_server, "monotonic", iter(range(0, 10_000, 100)).__next__)
-    with pytest.raises(ConfigurationError, match="does not end"):
+    with pytest.raises(EmbedderUnavailable, match="does not end"):
         endpoint.Endpoint(served.url, "a")(["tea"])
 
 

@@ -7,7 +7,7 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, EmbedderUnavailable, TransactionError
 from memoradb.memory.embed.choice import WANTED
 from memoradb.memory.embed.embedder import Outage
 from memoradb.memory.embed.patience import StatementPatience
@@ -51,8 +51,9 @@ def test_under_a_rate_limit_all_vectors_are_stored_and_none_is_paid_twice(db, se
 
     service.refuse, service.body = throttle, "You exceeded your current quota."
     db.execute("UNWIND range(1, 1500) AS n CREATE (:Chunk {text: toString(n)})")
-    for _ in range(runs - 1):
-        with pytest.raises(ConfigurationError, match=r"(?s)429.*time limit.*TransientError"):
+    # Once a batch is committed, a driver must not repeat the statement unasked.
+    for kind in [EmbedderUnavailable, TransactionError][: runs - 1]:
+        with pytest.raises(kind, match=r"429.*time limit"):
             db.execute(GUIDE, timeout_ms=timeout_ms)
         db.backend.clock.advance(6 * 10**9)
     db.execute(GUIDE, timeout_ms=timeout_ms)
@@ -72,7 +73,7 @@ def test_under_a_rate_limit_all_vectors_are_stored_and_none_is_paid_twice(db, se
 )
 def test_a_lasting_failure_ends_with_its_reason(db, service, status, body, timeout_ms, waited, message):
     service.refuse, service.body = lambda **_: status, body
-    with pytest.raises(ConfigurationError, match=f"(?s){message}"):
+    with pytest.raises(EmbedderUnavailable if "Transient" in message else ConfigurationError, match=f"(?s){message}"):
         db.execute(EMBED, {"text": "tea"}, timeout_ms=timeout_ms)
     assert seconds(db) == pytest.approx(waited, abs=0.3)
     service.refuse = lambda **_: None
@@ -86,7 +87,7 @@ def test_an_outage_of_any_length_shortens_no_text(db, service, status):
     for count in range(1, 7):
         failures[:], service.requests, text = [status] * count, [], f"{count}" * 1_000
         while failures:
-            with suppress(ConfigurationError):
+            with suppress(ConfigurationError, EmbedderUnavailable):
                 assert not db.execute(EMBED, {"text": text}).summary.notifications
         assert {sent for (sent,) in service.requests} <= {text, "text"}
 
@@ -132,7 +133,7 @@ def test_a_stopped_statement_sends_no_further_request():
     patience = StatementPatience(ManualClock(), None)
     patience.is_abandoned = True
     with pytest.raises(Outage):
-        patience.wait(Outage("busy", is_passing=True, is_busy=True), 1)
+        patience.wait(Outage("busy", is_busy=True), 1)
 
 
 @pytest.mark.parametrize(

@@ -9,14 +9,23 @@ import pytest
 from click.testing import CliRunner
 
 import memoradb
+from memoradb.cli import reembed
 from memoradb.cli.memory import memory
 from memoradb.core import limits
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ArgumentError, ConfigurationError, DeadlineExceeded, LimitError, TypeMismatch
+from memoradb.core.errors import (
+    ArgumentError,
+    ConfigurationError,
+    DeadlineExceeded,
+    EmbedderUnavailable,
+    LimitError,
+    TypeMismatch,
+)
 from memoradb.memory.embed import endpoint
 from memoradb.memql.options import Options
 from memoradb.memql.plan.restart import Restart
 from tests.memory.embed.models import stand_in
+from tests.server import ways_in
 from tests.server.served import serve
 
 SET = "MATCH (c:Chunk) SET c.e = ai.embedding(c.text)"
@@ -209,11 +218,43 @@ def test_a_database_without_memories_chooses_and_changes_its_model(tmp_path, ser
         assert "index `meaning`" in choose(tmp_path, service, "--revision", "2")
         assert db.execute(size).value() == 258
         service.refuse = lambda **_: 503
-        with pytest.raises(ConfigurationError, match="answered 503"):
+        with pytest.raises(EmbedderUnavailable, match="answered 503"):
             db.execute("RETURN ai.embedding('new')")
-        with pytest.raises(ConfigurationError, match="gave no vectors") as refused:
+        with pytest.raises(EmbedderUnavailable, match="gave no vectors") as refused:
             db.restricted("ada").execute("RETURN ai.embedding('new')")
         assert service.url not in str(refused.value)
+
+
+@pytest.mark.parametrize("has_worked", [True, False])
+@pytest.mark.parametrize(
+    ("status", "kind"), [(429, EmbedderUnavailable), (401, ConfigurationError), (404, ConfigurationError)]
+)
+def test_only_a_passing_failure_is_transient_by_every_way_in(service, has_worked, status, kind):
+    text = "RETURN ai.embedding('tea')"
+    service.headers = {"Retry-After": "86400"}
+    service.refuse = lambda **_: None if has_worked else status
+    with serve(bolt=True, embedding_model="a", embedding_endpoint=service.url) as served:
+        service.refuse = lambda **_: status
+        for url in ways_in.URLS:
+            with ways_in.connect(getattr(served, url)) as client, pytest.raises(kind, match=f"answered {status}"):
+                client.execute(text)
+        answer = served.query(text)
+        assert (answer.status, answer.json()["retryable"]) == ((503, True) if status == 429 else (400, False))
+    with memoradb.open(None) as db, pytest.raises(kind, match=f"answered {status}"):
+        reembed.choose(db, "a", endpoint=service.url)
+
+
+def test_a_transaction_function_outlasts_an_outage_of_the_programs_own_embedder():
+    outages = [memoradb.EmbedderUnavailable("It is starting.")]
+
+    def embed(texts):
+        if texts == ["tea"] and outages:
+            raise outages.pop()
+        return [[1.0, 0.0]] * len(texts)
+
+    with memoradb.open(None, embedder=embed) as db:
+        assert db.transaction(lambda tx: tx.execute("RETURN ai.embedding('tea')").value()) == [1.0, 0.0]
+    assert not outages
 
 
 def test_a_server_answers_others_while_a_hot_statement_waits_for_its_model(service):
