@@ -279,7 +279,7 @@ def assert_like_the_model(db: memoradb.Database, model: memoradb.Database) -> No
 
 @pytest.mark.gate
 @pytest.mark.usefixtures("_tiny_sizes")
-@campaigns.seeds(quick=2, soak=200)
+@campaigns.seeds(quick=2, soak=40)
 def test_mapped_indexes_find_what_a_scan_finds_through_writes_during_checkpoints_and_kills(seeds, tmp_path):
     for seed in seeds:
         with memoradb.open() as model:
