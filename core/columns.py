@@ -624,7 +624,7 @@ class PathColumn:
         return len(self.offsets) - 1
 
     def __repr__(self) -> str:
-        return f"PathColumn({self.values()!r})"
+        return f"{type(self).__name__}({self.values()!r})"
 
     def item(self, position: int) -> Value:
         if self.mask is not None and self.mask[position]:
@@ -646,6 +646,14 @@ class PathColumn:
         return paths
 
     def take(self, positions: IntArray) -> Column:
+        if len(self.relationships) > SHARED_ITEMS_MIN * len(self):
+            paths_max = min(len(self), 1 + np.count_nonzero(positions[1:] != positions[:-1]))
+            if len(positions) >= 2 * paths_max:
+                return CodedPaths(positions.copy(), self)  # the caller may reuse its array
+        return self.copied(positions)
+
+    def copied(self, positions: IntArray) -> PathColumn:
+        """Return the paths at ``positions``, each with its own copy of the slots."""
         offsets, inner = ragged_positions(self.offsets, positions)
         node_offsets = self.offsets + np.arange(len(self.offsets))
         _, inner_nodes = ragged_positions(node_offsets, positions)
@@ -657,6 +665,43 @@ class PathColumn:
 
     def nulls(self) -> BoolArray | None:
         return self.mask
+
+
+class CodedPaths(PathColumn):
+    """Long paths that many rows share, as when a path's own nodes are unwound. Row i is ``entries[codes[i]]``.
+
+    Reading ``offsets``, ``nodes`` or ``relationships`` copies each row's path.
+    """
+
+    def __init__(self, codes: IntArray, entries: PathColumn) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.codes = codes
+        self.entries = entries
+        self.mask = None if entries.mask is None else entries.mask.take(codes)
+
+    @cached_property
+    def _expanded(self) -> PathColumn:
+        return self.entries.copied(self.codes)
+
+    @property
+    def offsets(self) -> IntArray:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._expanded.offsets
+
+    @property
+    def nodes(self) -> IntArray:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._expanded.nodes
+
+    @property
+    def relationships(self) -> IntArray:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._expanded.relationships
+
+    def __len__(self) -> int:
+        return len(self.codes)
+
+    def item(self, position: int) -> Value:
+        return self.entries.item(self.codes.item(position))
+
+    def take(self, positions: IntArray) -> Column:
+        return self.entries.take(self.codes.take(positions))
 
 
 def ragged_positions(offsets: IntArray, positions: IntArray) -> tuple[IntArray, IntArray]:

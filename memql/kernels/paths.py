@@ -10,6 +10,8 @@ import numpy as np
 from memoradb.core.batch import Batch
 from memoradb.core.columns import (
     BoolArray,
+    CodedLists,
+    CodedPaths,
     Column,
     IntArray,
     Kind,
@@ -155,23 +157,36 @@ def path_of_row(row: tuple[Value, ...], context: Context) -> PathRef | None:
 
 def length(column: Column) -> Column | None:
     """Compute ``length(path)`` from a path column's offsets."""
+    if isinstance(column, CodedPaths):
+        return TypedColumn(Kind.INTEGER, np.diff(column.entries.offsets).take(column.codes), column.mask)
     if isinstance(column, PathColumn):
         return TypedColumn(Kind.INTEGER, np.diff(column.offsets), column.mask)
     return None
 
 
-def nodes(column: Column) -> Column | None:
+def nodes(column: Column) -> RaggedColumn | None:
     """Compute ``nodes(path)`` as a ragged column."""
-    if isinstance(column, PathColumn):
-        return RaggedColumn(column.offsets + np.arange(len(column.offsets)), node_column(column.nodes), column.mask)
-    return None
+    return _lists(column, _node_lists)
 
 
-def relationships(column: Column) -> Column | None:
+def relationships(column: Column) -> RaggedColumn | None:
     """Compute ``relationships(path)`` as a ragged column."""
-    if isinstance(column, PathColumn):
-        return RaggedColumn(column.offsets, relationship_column(column.relationships), column.mask)
-    return None
+    return _lists(column, _relationship_lists)
+
+
+def _lists(column: Column, lists_of: Callable[[PathColumn], RaggedColumn]) -> RaggedColumn | None:
+    """Return a list for each path. Rows that share a path share its list."""
+    if isinstance(column, CodedPaths):
+        return CodedLists(column.codes, lists_of(column.entries))
+    return lists_of(column) if isinstance(column, PathColumn) else None
+
+
+def _node_lists(paths: PathColumn) -> RaggedColumn:
+    return RaggedColumn(paths.offsets + np.arange(len(paths.offsets)), node_column(paths.nodes), paths.mask)
+
+
+def _relationship_lists(paths: PathColumn) -> RaggedColumn:
+    return RaggedColumn(paths.offsets, relationship_column(paths.relationships), paths.mask)
 
 
 KERNELS: dict[str, Callable[..., Column | None]] = {

@@ -6,6 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.columns import (
+    CodedPaths,
     ConstantColumn,
     Kind,
     ListColumn,
@@ -75,6 +76,10 @@ def of_paths(items):
     return PathColumn(offsets, nodes, array([r for p in items for r in p.relationships]))
 
 
+def twice(items):
+    return [item for item in items for _ in range(2)]
+
+
 paths = st.integers(0, 3).flatmap(
     lambda k: st.builds(PathRef, st.tuples(*[st.integers(0, 9)] * (k + 1)), st.tuples(*[st.integers(0, 9)] * k))
 )
@@ -90,6 +95,7 @@ cases = st.one_of(
     optional(st.sampled_from(WORDS.strings())).map(lambda v: (of_strings(v), v)),
     optional(st.lists(st.integers(0, 9), max_size=3)).map(lambda v: (of_lists(v), v)),
     st.lists(paths, max_size=6).map(lambda v: (of_paths(v), v)),
+    st.lists(paths, max_size=3).map(lambda v: (CodedPaths(np.arange(len(v)).repeat(2), of_paths(v)), twice(v))),
     st.tuples(scalars, st.integers(0, 5)).map(lambda p: (ConstantColumn(*p), [p[0]] * p[1])),
 )
 

@@ -2,6 +2,7 @@
 
 import random
 from collections import Counter
+from functools import partial
 
 import numpy as np
 import pytest
@@ -16,7 +17,7 @@ from memoradb.fuzz import thresholds
 from memoradb.memql.exec.paths import deep
 from memoradb.memql.exec.runtime.sparse_array import SparseArray
 from memoradb.memql.options import Options
-from tests.memql.work import calls, peak_bytes
+from tests.memql.work import calls, calls_and_bytes, peak_bytes
 
 BATCHED = ("kernel deep paths", "straight_line")
 TINY = thresholds.under("memql.exec.paths.deep.", "memql.exec.paths.meeting.")
@@ -45,6 +46,15 @@ STATEMENTS = [
     f"{FIRST}((x)-[:R]->()-[:R]->(y) WHERE x.id <> y.id)+(b) RETURN b.id",
     f"{FIRST}(()-[:R]->()-[:R]->())+(b) RETURN DISTINCT b.id",
 ]
+WHOLE = f"{PAIR} p = (a)-[:R*]->(b)"
+ALONG_A_PATH = [
+    f"{WHOLE} RETURN [i IN range(0, length(p)) | nodes(p)[i].id + length(p)]",
+    f"{WHOLE} UNWIND nodes(p) AS n RETURN n.id, length(p), last(relationships(p)).w",
+    f"{WHOLE} UNWIND relationships(p) AS r WITH p, r WHERE r.w % 2 = 0 RETURN sum(r.w * size(nodes(p)))",
+    f"UNWIND [$last, -1] AS i {FIRST} OPTIONAL MATCH p = (a)-[:R*]->(:V {{id: i}}) "
+    "UNWIND range(1, $last) AS hop RETURN relationships(p)[hop - 1].w, length(p)",
+]
+"""Statements that repeat a path for each of its own hops."""
 
 
 def filled(pairs):
@@ -97,6 +107,31 @@ def test_a_chain_takes_few_batches_and_linear_memory(chains, text, monkeypatch):
     monkeypatch.setattr(view, "expand", lambda *arguments: expansions.append(1) or expand(*arguments))
     rows(chains[2_000], text, 2_000, memory_bytes_max=8_000_000)
     assert len(expansions) < 400
+
+
+@pytest.fixture(scope="module")
+def short_chains():
+    with filled(chain(150)) as short, filled(chain(600)) as long:
+        yield {150: short, 600: long}
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize("text", [*STATEMENTS, *ALONG_A_PATH])
+def test_four_times_the_chain_takes_four_times_the_calls_and_bytes(short_chains, text, monkeypatch):
+    monkeypatch.setattr(deep, "LONG_HOPS", 32)
+    work = []
+    for last, database in short_chains.items():
+        run = partial(database.query_engine.execute, text, {"last": last})
+        for _ in range(2):  # the second run may plan again, with the row counts of the first
+            run()
+        work.append(calls_and_bytes(run))
+    for short, long in zip(*work, strict=True):
+        assert long < 6 * short, work  # quadratic work would give 16
+
+
+@pytest.mark.parametrize("text", ALONG_A_PATH)
+def test_rows_that_share_a_long_path_give_the_results_of_the_scalar_functions(short_chains, text):
+    assert rows(short_chains[150], text, 150) == rows(short_chains[150], text, 150, kernels="never")
 
 
 def test_a_hub_at_the_end_of_a_chain_does_not_copy_the_chain():
