@@ -52,7 +52,7 @@ class ThreadPool(Executor):
 
     def _serve(self) -> None:
         while (work := self._queue.get()) is not None:
-            _run(*work)
+            run_into(*work)
             del work  # an idle thread must not keep a result alive
             with self._lock:
                 self._spare += 1
@@ -74,7 +74,8 @@ class ThreadPool(Executor):
                 thread.join()
 
 
-def _run(future: Future[Any], call: Callable[[], Any]) -> None:
+def run_into(future: Future[Any], call: Callable[[], Any]) -> None:
+    """Make a call unless its future was cancelled, and give that the outcome."""
     if future.set_running_or_notify_cancel():
         try:
             future.set_result(call())

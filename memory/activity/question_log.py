@@ -211,6 +211,8 @@ class QuestionLog:
     def flush(self) -> None:
         """Write the queued questions. If the disk fails, they are kept in memory only."""
         with self._lock:
+            if timer := self._timer:
+                timer.cancel()
             self._timer = None
             while self._queue:
                 self._number = self._number or next((asked.number for asked in _newest(self._files)), 0)
@@ -301,8 +303,6 @@ class QuestionLog:
 
     def close(self) -> None:
         """Flush, and stop using the data directory."""
-        if timer := self._timer:
-            timer.cancel()
         self.flush()
         with self._lock:
             self._folder = None

@@ -23,8 +23,8 @@ WAIT_SECONDS: Final = 1.0
 GLANCE_SECONDS: Final = 0.03
 RUNNING_MAX: Final = 32
 """Questions being embedded at once. Further ones get no vector."""
-IDLE_SECONDS: Final = 2.0
-"""How long a thread waits for another question. Starting one for each costs some tenths of a millisecond."""
+IDLE_SECONDS: Final = 0.05
+"""How long a thread waits for another question, so that it needs no closing. Starting one takes far less."""
 
 _Answer: TypeAlias = SimpleQueue[NDArray[np.float32] | None]
 _Inbox: TypeAlias = SimpleQueue[tuple[str, _Answer]]

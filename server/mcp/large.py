@@ -6,18 +6,24 @@ They are decoded in pieces on a thread. The SDK sees a ticket in their place, wh
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
+from concurrent.futures import Future
 from dataclasses import dataclass
+from functools import partial
 from hashlib import blake2b
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from weakref import WeakValueDictionary
 
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import DeadlineExceeded
+from memoradb.storage.log.io_thread import IoThread
 
-from ..thread_pool import ThreadPool
+from ..thread_pool import run_into
 from ..transport.traffic import SMALL_BYTES, Payload
 from .catalogue import TIMEOUT_MS
+
+T = TypeVar("T")
 
 REQUEST_BYTES_MAX: Final = 4 << 20
 """Maximum bytes of a request over HTTP, and of what the SDK parses."""
@@ -39,7 +45,7 @@ class Detached:
 
 _detached: Final[WeakValueDictionary[str, Detached]] = WeakValueDictionary()
 _clock: Final[Clock] = SystemClock()
-_thread: Final = ThreadPool(1, "memoradb-mcp")
+_thread: Final = IoThread()
 """Not a session's worker: the client is not known before its message is decoded, and no database may be open yet."""
 
 
@@ -48,14 +54,19 @@ async def detach(message: Payload, limit_ms: int | None = None) -> tuple[bytes, 
     if message.size <= SMALL_BYTES:
         return message.take(), None
     token, arrived_ns = Cancellation(_clock), _clock.monotonic_ns()
-    loop = asyncio.get_running_loop()
     try:
-        text, kept = await loop.run_in_executor(_thread, _detach, message, token, arrived_ns, limit_ms)
+        text, kept = await _in_thread(partial(_detach, message, token, arrived_ns, limit_ms))
     finally:
         token.cancel()  # stops the thread if this task was cancelled
     if kept is not None:
         kept.decoding_ns = _clock.monotonic_ns() - arrived_ns
     return text, kept
+
+
+def _in_thread(call: Callable[[], T]) -> asyncio.Future[T]:
+    future = Future[T]()
+    _thread.submit(partial(run_into, future, call))
+    return asyncio.wrap_future(future)
 
 
 def attached(arguments: dict[str, Any] | None) -> tuple[dict[str, Any], int]:

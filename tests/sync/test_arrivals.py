@@ -79,6 +79,8 @@ def test_the_procedures_of_a_statement_decide_and_one_thread_looks(first, tmp_pa
         second.execute("CALL () { CALL `MEMORY`.briefing() YIELD text RETURN text } RETURN text")
         assert len(lookers) == looks + 1 and len(set(lookers)) == 1
         assert not notes(second)
+    lookers[0].join(30)
+    assert not lookers[0].is_alive(), "closing ends the thread before it is idle"
 
 
 @pytest.mark.parametrize("reply", [b"", b"p-"], ids=["silent", "out of time"])

@@ -89,6 +89,12 @@ class Arrivals:
             if self._may_wait():
                 _log.warning("A sync target is remote or slow, so %s. `memoradb sync` fetches them.", _MAY_WAIT)
 
+    def close(self) -> None:
+        """Ask for no further look, and let the worker end. Do not wait for it, since its folder may hang."""
+        with self._asked:
+            self.is_on = False
+            self._asked.notify()
+
     @property
     def is_behind(self) -> bool:
         """Whether this thread's statement began before what has arrived was applied."""
@@ -129,7 +135,8 @@ class Arrivals:
     def _work(self) -> None:
         while True:
             with self._asked:
-                look = self._asked.wait_for(lambda: self._look, IDLE_SECONDS)
+                self._asked.wait_for(lambda: self._look or not self.is_on, IDLE_SECONDS)
+                look = self._look
                 if look is None:
                     self._has_worker = False
                     return

@@ -78,6 +78,7 @@ class Background:
         with suppress(MemoraDBError):
             if self._job.is_started and self._count_unsent():
                 self._job.finish(CLOSING_SECONDS)
+        self.arrivals.close()
 
     def _count_unsent(self) -> int:
         return self._storage.snapshot().position - self._sent
