@@ -7,7 +7,7 @@ for at one, and these need not be the same. The hook's processes run in this one
 import json
 import os
 from collections.abc import Callable, Iterator
-from contextlib import chdir, contextmanager, nullcontext
+from contextlib import chdir, closing, contextmanager, nullcontext
 from datetime import UTC, datetime
 from functools import partial
 from itertools import count, cycle
@@ -58,7 +58,6 @@ class Desk(NamedTuple):
 
     def call_each(self, tool: str, calls: list[dict]) -> list[dict]:
         """Call a tool several times over one connection."""
-        endpoint = Endpoint(self.db)
 
         async def ready():
             return endpoint
@@ -66,7 +65,8 @@ class Desk(NamedTuple):
         async def work(client):
             return [await call(client, tool, **arguments) for arguments in calls]
 
-        return talk(make_server(ready, Client("all", folder=str(self.folder))), work)
+        with closing(Endpoint(self.db)) as endpoint:
+            return talk(make_server(ready, Client("all", folder=str(self.folder))), work)
 
 
 def _a_folder(folder: Path) -> Path:
