@@ -98,6 +98,11 @@ class FaultyStore(ThreadingHTTPServer):
         self.authorization = ""
         self.checksums = "optional"
         """``required`` as with Object Lock, or ``unknown`` as in some imitations of S3."""
+        self.closed = threading.Event()
+
+    def server_close(self) -> None:
+        self.closed.set()
+        super().server_close()
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -107,7 +112,7 @@ class _Handler(BaseHTTPRequestHandler):
         sent, fault = self.rfile.read(int(self.headers["Content-Length"] or 0)), next(self.server.faults, None)
         self.server.authorization = self.headers["Authorization"]
         if fault == "silent":
-            self.rfile.read()
+            self.server.closed.wait()
             return
         if fault == "slow":
             time.sleep(0.1)
