@@ -14,7 +14,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``name_sets`` encodes labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
 - Encoding: ``serde`` serialises columns and ``serde_values`` values, using the varints of ``codec``.
-  ``csv_records`` parses CSV.
+  ``text_files`` decodes the files that people supply, and ``csv_records`` parses CSV.
   ``payloads`` marks a log payload that replaces another.
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.

@@ -26,6 +26,7 @@ from typing import Any
 
 import memoradb
 from memoradb.core.errors import ConfigurationError, MemoraDBError
+from memoradb.core.text_files import decode
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
 
@@ -98,7 +99,7 @@ def read_script(path: Path) -> Script:
     """
     sections: dict[str, list[str]] = {}
     at: list[str] = []
-    content = path.read_text("utf-8")
+    content = decode(path.read_bytes(), str(path)).replace("\r\n", "\n")
     for line in content.splitlines():
         if line.startswith(_MARK):
             at = sections.setdefault(line.removeprefix(_MARK).strip(), [])

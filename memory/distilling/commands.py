@@ -15,6 +15,7 @@ from typing import IO, Final, NamedTuple
 
 from memoradb.core import model_marks
 from memoradb.core.clock import monotonic
+from memoradb.core.text_files import decode_leniently
 
 from ..text.secrets import without_secrets
 from .failures import NoAnswer, Unavailable
@@ -45,7 +46,7 @@ class Runner:
             status, printed = self._run(command, given.encode(), self.environment | variables, errors)
             errors.seek(max(0, errors.seek(0, os.SEEK_END) - 2_000))
             said = errors.read().decode(errors="replace").strip()
-        output = printed.decode("utf-8-sig", "replace")
+        output = decode_leniently(printed)
         complaint = without_secrets(said or output[-2_000:])[0] if status else ""
         return Ended(status, output, " ".join(complaint.split()))
 

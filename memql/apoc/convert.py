@@ -16,6 +16,7 @@ from memoradb.core.errors import ArgumentError, LimitError
 from memoradb.core.pieces import paced, spend
 from memoradb.core.semantics import in_list
 from memoradb.core.spatial import Point
+from memoradb.core.text_files import decode
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.core.vectors import Vector
 
@@ -297,11 +298,7 @@ def _loaded(context: Context, url: str, path: str | None) -> Iterator[Value]:
             context.check()
             memory.add(len(piece))
             data += piece
-    try:
-        text = data.decode()
-    except UnicodeDecodeError as error:
-        raise ArgumentError(f"The JSON is not in UTF-8, at byte {error.start}.") from None
-    for document in documents(text):
+    for document in documents(decode(bytes(data), url)):
         yield selected(document, path)
 
 

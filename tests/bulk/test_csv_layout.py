@@ -34,7 +34,7 @@ def load(db, content, **options):
         (CLEAN.encode("utf-8-sig"), "id:long, prénom:string, age:long"),
         *((CLEAN.replace(",", mark), f"delimiter is {mark!r}") for mark in ";\t|"),
         *((CLEAN.encode(name), name.upper()) for name in ("utf-16", "utf-16-le", "utf-16-be", "utf-32")),
-        (gzip.compress(CLEAN.encode("cp1252"), mtime=0), "Windows-1252"),
+        (gzip.compress(CLEAN.encode("utf-16"), mtime=0), "UTF-16"),
         *((CLEAN.replace("\n", end), "(CR)") for end in ("\r", "\r\r\n")),
         (CLEAN.replace("34\n", "34\r"), "(CR)"),
         (CLEAN.replace(",", " , ").replace("Zoë", '"Zoë"'), "spaces"),
@@ -58,7 +58,8 @@ def test_a_variant_gives_the_same_graph_and_is_named(db, reader, content, said):
         ("name\nМосква\n".encode("cp1251"), "cp1251 gives 'Москва'"),  # noqa: RUF001
         ("name\nWałęsa\n".encode("cp1250"), "cp1250 gives 'Wałęsa'"),
         (CLEAN.encode("mac-roman"), "mac-roman gives 'prénom'"),
-        (CLEAN.encode() + b"3,Zo\xeb,\n", "not UTF-8; `encoding`"),
+        (CLEAN.encode() + b"3,Zo\xeb,\n", "line 4: the text is not UTF-8 at 'Zo\ufffd'.*\n.*some damage, utf-8"),
+        (CLEAN.encode("cp1252"), "pass `encoding`: cp1252 gives 'prénom'"),
         (b"PK\x03\x04", "spreadsheet"),
         ("Staff,,\n" + CLEAN, "skip_lines=1"),
         ("Staff\n" + CLEAN.replace(",", ";"), "skip_lines=1"),
@@ -68,6 +69,18 @@ def test_a_variant_gives_the_same_graph_and_is_named(db, reader, content, said):
 def test_an_unclear_file_is_refused_with_the_way_out(db, content, way):
     with pytest.raises(ArgumentError, match=way):
         load(db, content)
+
+
+def test_a_code_page_is_refused_before_any_row_is_stored_however_late_it_shows(db, monkeypatch):
+    monkeypatch.setattr("memoradb.bulk.blocks.BLOCK_BYTES", 1 << 14)
+    with pytest.raises(ArgumentError, match="line 20002: the text is not UTF-8"):
+        load(db, ("id:ID,name\n" + "".join(f"{n},Ada\n" for n in range(20_000)) + "x,Doğan\n").encode("cp1254"))
+    assert not properties(db)
+
+
+def test_a_damaged_row_is_a_bad_row_if_utf8_is_named(db):
+    load(db, CLEAN.encode("utf-8-sig") + b"3,Zo\xeb,\n", encoding="utf-8", bad_tolerance=1)
+    assert properties(db) == PEOPLE
 
 
 @pytest.mark.parametrize("header", ["id:ID, name, :LABEL", "id:ID ,name ,:LABEL ", "id : ID, name, : LABEL"])

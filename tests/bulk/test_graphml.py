@@ -62,6 +62,14 @@ def test_what_others_write(db, tmp_path):
     assert db.execute("MATCH (a)-[r]->(b) RETURN a.id, type(r), r.weight, b.id").rows == [("a", "RELATED", 1.5, "b")]
 
 
+@pytest.mark.parametrize("saved_as", ["shift_jis", "utf-8", "utf-16"])
+def test_a_declared_encoding_counts_unless_the_file_was_saved_again_as_unicode(db, tmp_path, saved_as):
+    text = APOC.replace("UTF-8", "Shift_JIS").replace("2015-07-04", "東京")
+    (tmp_path / "g.graphml").write_bytes(text.encode(saved_as))
+    db.import_graphml(tmp_path / "g.graphml")
+    assert db.execute("MATCH (n:Admin) RETURN n.born").value() == "東京"
+
+
 def test_ids_are_those_of_one_file(db, tmp_path):
     files = [a_file(tmp_path, APOC, f"{i}.graphml") for i in range(2)]
     assert db.import_graphml(files).nodes == 4

@@ -95,7 +95,7 @@ def test_exports_of_memory_tools_are_sent_to_their_command(db, tmp_path, tree, l
 @pytest.mark.parametrize("trees", [PEOPLE, [PEOPLE]])
 @pytest.mark.parametrize(
     ("encoding", "given"),
-    [("utf-8-sig", None), ("utf-16", None), ("utf-16-be", None), ("cp1252", None), ("cp850", "cp850")],
+    [("utf-8-sig", None), ("utf-16", None), ("utf-16-be", None), ("cp1252", "cp1252"), ("cp850", "cp850")],
 )
 def test_the_encoding_is_detected_or_given(db, tmp_path, trees, encoding, given):
     done = db.import_jsonl(saved(tmp_path, *trees, encoding=encoding), label="P", encoding=given)

@@ -148,7 +148,7 @@ HINTS = {
     ),
     "an encoding": Hint(
         {"t.csv": "\n".join(("name", "Наташа", "")).encode("cp1251")},
-        r"Pass (--encoding):.*(cp1251) gives 'Наташа",
+        r"pass (--encoding):.*(cp1251) gives 'Наташа",
         [{"name": "Наташа"}],
     ),
     "an encoding of GraphML": Hint(

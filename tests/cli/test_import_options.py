@@ -152,18 +152,18 @@ LINKS = {"--key", "--from", "--to", "--foreign-key"}
 PLANNING = {"--guess-links", "--index"}
 KUZU = {*TEXT, *LINKS, *PLANNING, "--encoding", "--array-delimiter"}
 WARNED = {
-    "CSV": set(),
+    "CSV": {"--encoding"},
     "workbook": {"--delimiter", "--quote", "--multiline-fields", "--encoding"},
     "Kuzu's CSV": KUZU,
     "Kuzu's Parquet": KUZU,
     "Parquet": {*TEXT, "--encoding"},
     "Arrow": {*TEXT, "--encoding"},
-    "JSON tables": {*TEXT, "--array-delimiter"},
-    "APOC's JSON": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
-    "D3's JSON": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
-    "GraphML": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
+    "JSON tables": {*TEXT, "--encoding", "--array-delimiter"},
+    "APOC's JSON": {*TEXT, *PLANNING, "--encoding", "--array-delimiter", "--match"},
+    "D3's JSON": {*TEXT, *PLANNING, "--encoding", "--array-delimiter", "--match"},
+    "GraphML": {*TEXT, *PLANNING, "--encoding", "--array-delimiter", "--match"},
 }
-"""The options that cannot apply, and get a warning."""
+"""The options that cannot apply, and get a warning. The inputs are UTF-8; ``test_text_readers`` has others."""
 OF_TABLES = {*LINKS, "--nodes", "--relationships", "--save-plan"}
 MAY_FAIL = {
     "Kuzu's CSV": {"--nodes", "--relationships", "--label", "--save-plan"},

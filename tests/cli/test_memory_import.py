@@ -152,10 +152,11 @@ def test_a_changed_note_ends_only_its_own_untouched_paragraphs(db):
 
 
 def test_encodings_are_recognised_or_asked_for(db):
-    for encoding in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"):
-        shown = bring(write("A.md", "Grüße\r\n“café”".encode(encoding)))
-        assert list(current(db)) == ["A\nGrüße\n“café”"] and ("Windows-1252" in shown) == (encoding == "cp1252")
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32"):
+        bring(write("A.md", "Grüße\r\n“café”".encode(encoding)))
+        assert list(current(db)) == ["A\nGrüße\n“café”"]
     for text, encoding in (
+        ("Café", "cp1252"),
         ("Живёт в Риме", "cp1251"),
         ("東京に住む", "shift_jis"),
         ("住在北京", "gbk"),

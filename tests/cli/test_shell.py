@@ -1,5 +1,6 @@
 """The shell with piped input: statements, commands and recovery from errors."""
 
+import io
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -150,7 +151,7 @@ def test_a_script_that_ends_inside_a_block_fails(run: Run, ending: str) -> None:
 
 def in_memory(script: str, monkeypatch: pytest.MonkeyPatch, database: Any, interactive: bool = False) -> list[int]:
     """Run a script, or typed inputs that are separated by ``|``. Return the numbers of the nodes."""
-    inputs = iter(script.split("|" if interactive else "\n"))
+    inputs = iter(script.split("|"))
 
     def read(prompt: str) -> str:
         if (text := next(inputs, None)) is None:
@@ -158,6 +159,7 @@ def in_memory(script: str, monkeypatch: pytest.MonkeyPatch, database: Any, inter
         return text
 
     monkeypatch.setattr(shell_module, "_read_line", read)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(script.encode())))
     shell_module.Shell(database, interactive=interactive).run()
     return database.execute(NUMBERS).column("n")
 

@@ -9,12 +9,13 @@ import tarfile
 from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, Cancelled, EntityNotFound
-from memoradb.exchange import formats, importing, json_lines, note_files
+from memoradb.exchange import formats, importing, json_lines, note_files, recognising
 from memoradb.exchange.earlier_reading import Forms
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import import_source
@@ -268,6 +269,16 @@ def test_reading_again_with_another_option_equals_a_first_reading_with_it(db, st
     read(fresh := store(), files / "vault", **{"encoding": "cp1252"} | option)
     assert in_use(db) == in_use(fresh) and len(db.memory.sources()) == 1
     assert not db.execute("MATCH (a)--(b) WHERE coalesce(a.space, '') <> coalesce(b.space, '') RETURN a").rows
+
+
+def test_naming_an_encoding_replaces_what_an_earlier_release_guessed(db, store, files):
+    chat = files / "old.txt"
+    chat.write_bytes("13/03/2024, 09:00 - Ana: Doğan geldi\n13/03/2024, 09:01 - Bo: Muğla güzel\n".encode("cp1254"))
+    with patch.object(recognising, "decode", lambda chunks, *_: iter([b"".join(chunks).decode("cp1252")])):
+        read(db, chat)
+    assert read(db, chat, encoding="cp1254").memories["moved"] == 2
+    read(fresh := store(), chat, encoding="cp1254")
+    assert in_use(db) == in_use(fresh)
 
 
 def test_a_corrected_name_moves_the_users_trust(db, store, files):

@@ -58,6 +58,19 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("button", name="kiln, 2 memories", exact=True)).to_be_visible()
 
 
+def test_a_file_in_a_code_page_is_refused_until_its_encoding_is_named(db, window) -> None:
+    page = window()
+    page.get_by_role("button", name="Import a file").click()
+    dialog = page.get_by_role("dialog")
+    file = {"name": "note.md", "mimeType": "", "buffer": "Doğan keeps bees.".encode("cp1254")}
+    page.get_by_label("File", exact=True).set_input_files(file)
+    for encoding, report in (("", "cp1254 gives 'Doğan'"), ("cp1254", "1 memory stored.")):
+        page.get_by_label("Encoding").fill(encoding)
+        dialog.get_by_role("button", name="Import").click()
+        expect(dialog).to_contain_text(report)
+    assert db.execute("MATCH (m:Memory) RETURN m.content").value() == "note\nDoğan keeps bees."
+
+
 def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> None:
     page = window()
     page.get_by_role("button", name="Load the sample").click()

@@ -8,12 +8,15 @@ import io
 import os
 import zipfile
 import zlib
+from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import IO, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
+from memoradb.core.text_files import decode_leniently
 
 from .archives import open_archive, split_archive
 from .workbooks import sheet_at
@@ -23,7 +26,6 @@ BLOCK_BYTES = 16 << 20
 
 READ_ERRORS: Final = (OSError, EOFError, zlib.error, zipfile.BadZipFile)
 _GZIP_MAGIC: Final = b"\x1f\x8b"
-_BOM: Final = codecs.BOM_UTF8
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,14 +59,10 @@ def read_blocks(
         LimitError: a record exceeds ``IMPORT_RECORD_BYTES_MAX``.
     """
     with open_file(path) as raw:
-        try:
-            packed = raw.read(2) == _GZIP_MAGIC
-        except READ_ERRORS as error:
-            raise ArgumentError(f"{path} is damaged: {error}.") from error
-        raw.seek(0)
-        unpacked: IO[bytes] = gzip.GzipFile(fileobj=raw) if packed else raw  # pyright: ignore[reportAssignmentType]
+        unpacked = _unpacked(path, raw)
         decode = _decoder(path, encoding)
-        line, position, rest, first = 1, 0, b"", True
+        line, position, rest = 1, 0, b""
+        has_mark = encoding == "utf-8-sig"  # its codec would also refuse the file for one bad row
         while True:
             try:
                 more = unpacked.read(size or BLOCK_BYTES)
@@ -73,8 +71,8 @@ def read_blocks(
             data = rest + decode(more, not more)
             if has_cr:
                 data = data.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
-            if first:
-                data, first = data.removeprefix(_BOM), False
+            if has_mark:
+                data, has_mark = data.removeprefix(codecs.BOM_UTF8), False
             end = len(data) if not more else cut(data)
             if not end and len(data) > limits.IMPORT_RECORD_BYTES_MAX:
                 raise LimitError(
@@ -93,14 +91,29 @@ def read_blocks(
                 return
 
 
+def read_chunks(path: str, size: int) -> Iterator[bytes]:
+    """Yield a file's bytes, unpacked but otherwise as they are. Raise ``ArgumentError`` if it is unreadable."""
+    with open_file(path) as raw:
+        try:
+            yield from iter(partial(_unpacked(path, raw).read, size), b"")
+        except READ_ERRORS as error:
+            deque(read_blocks(path, len, size=size), maxlen=0)  # fails too, and has counted the lines
+            raise ArgumentError(f"{path} is damaged: {error}.") from error
+
+
+def _unpacked(path: str, raw: IO[bytes]) -> IO[bytes]:
+    try:
+        packed = raw.read(2) == _GZIP_MAGIC
+    except READ_ERRORS as error:
+        raise ArgumentError(f"{path} is damaged: {error}.") from error
+    raw.seek(0)
+    return gzip.GzipFile(fileobj=raw) if packed else raw  # pyright: ignore[reportReturnType]
+
+
 def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
     """Return an incremental transcoder from ``encoding`` to UTF-8."""
-    try:
-        "".encode(encoding)  # also rejects non-text codecs such as Base64
-        info = codecs.lookup(encoding)
-    except (LookupError, ValueError):
-        raise ArgumentError(f"There is no character encoding {encoding!r}.") from None
-    if info.name == "utf-8":
+    info = codecs.lookup(encoding)
+    if info.name.startswith("utf-8"):
         return lambda data, final: data  # validated later, row by row
     decoder = info.incrementaldecoder()
 
@@ -113,6 +126,11 @@ def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
             ) from error
 
     return decode
+
+
+def peek(path: str, size: int) -> str:
+    """Return the start of a file, to tell what it holds. Its reader reports what cannot be decoded."""
+    return decode_leniently(next(read_chunks(path, size), b""))
 
 
 def open_file(path: str) -> IO[bytes]:

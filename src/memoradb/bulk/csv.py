@@ -17,6 +17,7 @@ from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column, IntArray, lift
 from memoradb.core.csv_records import Dialect, Record, is_plain, records
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.text_files import not_utf8
 from memoradb.core.values import Value
 
 from . import blocks, wording
@@ -211,8 +212,8 @@ class _BlockReader:
         whole = is_utf8(block.data)
         for place, record in enumerate(records(decoded(block.data), self._dialect, block.line)):
             error = record.error
-            if error is None and not whole and not is_utf8(record.text.encode("utf-8", "surrogateescape")):
-                error = "the row is not UTF-8; --encoding names another encoding"
+            if error is None and not whole and not is_utf8(raw := record.text.encode("utf-8", "surrogateescape")):
+                error = f"the row is {not_utf8(raw)}; --encoding names another encoding"
             if error is None and len(record.fields) != width:
                 error = f"{len(record.fields)} fields where the header has {width}"
             if error is not None and self._is_reread:

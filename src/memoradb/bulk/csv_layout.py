@@ -16,7 +16,7 @@ from memoradb.core.csv_records import Dialect, after_last_record, records
 from memoradb.core.errors import ArgumentError
 
 from .blocks import Block, read_blocks
-from .charsets import detect_encoding
+from .charsets import find_encoding
 from .csv_headerless import Headerless, headerless_edges
 from .csv_options import AUTO, CsvOptions
 from .header import is_annotated, is_apoc
@@ -65,7 +65,7 @@ class CsvFile:
         self.is_headerless = False
         """Whether its first row is read as an edge."""
         self.note: Callable[[str], None] = lambda text: note(f"{path}: {text}")
-        self._encoding = options.encoding or detect_encoding(path, self.note)
+        self._encoding = "utf-8" if sheet else find_encoding(path, options.encoding, self.note)
         lines = self._sample()
         detected = sheet.header if sheet else _preamble(lines)
         self._skipped = detected if options.skip_lines is None else options.skip_lines

@@ -21,6 +21,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Final
 from xml.parsers import expat
 
@@ -31,7 +32,8 @@ from memoradb.core.values import Value
 
 from .assembly import with_ids
 from .bad_rows import BadRow
-from .blocks import read_blocks, size_of
+from .blocks import peek, read_blocks, size_of
+from .charsets import find_encoding
 from .foreign import refuse_ending
 from .graphml_types import key_parser
 from .identity import file_identity
@@ -47,6 +49,8 @@ PART_ELEMENTS = 50_000
 RELATED: Final = "RELATED"
 """The default relationship type, as in APOC."""
 
+_DECLARED: Final = re.compile(r"""<\?xml[^>]*\sencoding\s*=\s*["']([\w.-]+)""")
+_DECLARATION_BYTES: Final = 1_024
 _CHUNK_BYTES: Final = 1 << 20
 _LABEL_KEYS: Final = frozenset(("labels", "labelV"))
 _TYPE_KEYS: Final = frozenset(("label", "labelE"))
@@ -86,26 +90,39 @@ class GraphmlFiles:
         self.files = paths
         self._options, self._id_property = options, options.id_property
         self._notes: dict[str, None] = {}
-        self._encodings = {path: encoding for path in paths if encoding and self._is_readable(path, encoding)}
+        self._encodings = {path: self._encoding_of(path, encoding) for path in paths}
         self.bytes = 2 * sum(map(size_of, paths))
+
+    def _encoding_of(self, path: str, named: str | None) -> str:
+        """Return a file's kind of Unicode, or else the encoding that the caller names or the file declares."""
+        note = partial(self._note, path)
+        if named and self._is_readable(path, named):
+            return find_encoding(path, named, note)
+        declared = _DECLARED.match(peek(path, _DECLARATION_BYTES))
+        # An editor that saves the file in another encoding leaves its declaration as it was.
+        if declared is None or declared[1].lower().startswith("utf"):
+            return find_encoding(path, None, note)
+        return find_encoding(path, declared[1])
+
+    def _note(self, path: str, text: str) -> None:
+        self._notes[f"{path}: {text}"] = None
 
     def _is_readable(self, path: str, encoding: str) -> bool:
         """Return whether a file is XML in an encoding. If not, note it, since XML declares an encoding of its own."""
         parser = expat.ParserCreate("utf-8")
         parser.EntityDeclHandler = _refuse_entity
         try:
-            for block in read_blocks(path, len, encoding):
+            for block in read_blocks(path, len, find_encoding(path, encoding)):
                 parser.Parse(block.data)
         except (ArgumentError, expat.ExpatError):
-            self._notes[f"{path}: {no_effect('--encoding', f'the file is not XML in {encoding}')}"] = None
+            self._note(path, no_effect("--encoding", f"the file is not XML in {encoding}"))
             return False
         return True
 
     def _parts(self, path: str, kind: str) -> Iterator[tuple[list[_Element], int]]:
         """Yield batches of nodes or edges, each with the number of file bytes consumed."""
-        encoding = self._encodings.get(path)
-        reader, size = _Reader(path, kind, self._notes, self._options, is_decoded=encoding is not None), 0
-        for block in read_blocks(path, len, encoding or "utf-8", size=_CHUNK_BYTES):
+        reader, size = _Reader(path, kind, self._notes, self._options), 0
+        for block in read_blocks(path, len, self._encodings[path], size=_CHUNK_BYTES):
             reader.feed(block.data)
             size += block.bytes
             while len(reader.found) >= PART_ELEMENTS:
@@ -215,8 +232,8 @@ def _refuse_entity(name: str, *_: object) -> None:
 class _Reader:
     """An incremental parser that collects either nodes or edges."""
 
-    def __init__(self, path: str, kind: str, notes: dict[str, None], options: ValueOptions, is_decoded: bool) -> None:
-        """Prepare to parse. If the input ``is_decoded``, it is UTF-8 whatever its declaration says."""
+    def __init__(self, path: str, kind: str, notes: dict[str, None], options: ValueOptions) -> None:
+        """Prepare to parse UTF-8, whatever the declaration says."""
         self._notes = notes
         self._options = options
         self._path = path
@@ -235,7 +252,7 @@ class _Reader:
         """Stack of the open elements inside a value."""
         self._has_markup = False
         self._root = False
-        parser = expat.ParserCreate("utf-8" if is_decoded else None, namespace_separator=" ")
+        parser = expat.ParserCreate("utf-8", namespace_separator=" ")
         parser.buffer_text = True
         parser.StartElementHandler = self._start
         parser.EndElementHandler = self._end
@@ -255,8 +272,6 @@ class _Reader:
                 if "token" in reason
                 else None,
             ) from None
-        except (LookupError, ValueError) as error:  # expat lacks the declared encoding
-            raise ArgumentError(f"{self._path}: {error}.", hint="Save the file as UTF-8.") from None
 
     def _note(self, text: str) -> None:
         self._notes[f"{self._path}: {text}"] = None

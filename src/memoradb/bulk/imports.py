@@ -337,7 +337,7 @@ class Imports:
             quote: the quote character, or None to disable quoting.
             array_delimiter: the separator of list items and labels.
             multiline_fields: whether quoted fields may contain line breaks.
-            encoding: the character encoding. Gzip compression is detected automatically.
+            encoding: the encoding of files that are not Unicode, such as ``cp1252``. Gzip is detected.
             guess_types: whether untyped columns take the type of their values. By default, those of plain headers do.
             trim: whether to remove spaces around unquoted values. By default, only if the header has such spaces.
             skip_lines: the number of lines above the header.

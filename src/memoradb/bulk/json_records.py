@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from memoradb.core.columns import Column, lift
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.text_files import not_utf8
 from memoradb.core.values import Value
 
 from .bad_rows import BadRow
@@ -45,7 +46,7 @@ def parsed(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> It
         try:
             tree = loads(raw, allow_nan=True)
         except UnicodeDecodeError:
-            yield number, raw, BadRecord("the record is not UTF-8; --encoding names another encoding")
+            yield number, raw, BadRecord(f"the record is {not_utf8(raw)}; --encoding names another encoding")
             continue
         except ValueError as error:
             is_comment = raw.lstrip().startswith((b"#", b"//", b"/*", b"```"))

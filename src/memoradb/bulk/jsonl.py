@@ -26,7 +26,7 @@ from . import blocks
 from .assembly import with_ids
 from .bad_rows import BadRow
 from .blocks import size_of
-from .charsets import detect_encoding
+from .charsets import find_encoding
 from .columns import check_name, named
 from .file_groups import label_for, label_of, split_object
 from .foreign import check_record
@@ -74,7 +74,7 @@ class JsonLines(LinkedSource):
             paths: the files. Those that hold graphs share one id space.
             labels: if not empty, every object is a node with these labels. Plain objects default to their table's name.
             options: how values are read and ids are stored.
-            encoding: the character encoding, or None to detect it.
+            encoding: the encoding of files that are not Unicode.
             nodes: tables of plain objects that are nodes, whether or not ``paths`` has them too.
             relationships: likewise, those that are relationships.
             links: how the tables are linked.
@@ -168,7 +168,7 @@ class JsonLines(LinkedSource):
         return JsonTable(file, where, size, parts.copy, has_label or bool(self._labels), note, self._options)
 
     def _encoding_of(self, path: str) -> str:
-        return self._encoding or detect_encoding(path, partial(self._note, path))
+        return find_encoding(path, self._encoding, partial(self._note, path))
 
     def identity(self) -> list[object]:
         files = [file_identity(path) for path in self.files]

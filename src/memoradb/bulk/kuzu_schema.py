@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.text_files import decode
 
 from .blocks import open_file
 
@@ -68,7 +69,7 @@ def tables_in(directory: str) -> list[Table]:
 
 def _text(path: str) -> str:
     with open_file(path) as file:
-        return file.read().decode("utf-8-sig", "replace")
+        return decode(file.read(), path)
 
 
 def _items(text: str, start: int) -> Iterator[str]:

@@ -11,7 +11,7 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from .archives import split_archive
-from .blocks import read_blocks, size_of
+from .blocks import peek, size_of
 from .databases.addresses import is_database, not_alone
 from .file_groups import (
     FORMATS,
@@ -66,11 +66,11 @@ def groups_in(
         for label, files in tables_at(os.fspath(path), forms, notes):
             if not (files := [file for file in files if os.path.abspath(file) not in taken]):
                 continue
-            name, header = os.path.basename(files[0]), b""
+            name, header = os.path.basename(files[0]), ""
             if FORMATS.get(ending_of(files[0]), "csv") == "csv" and not name.startswith((NODES, RELATIONSHIPS)):
-                header = next((block.data for block in read_blocks(files[0], len, size=4096)), b"").partition(b"\n")[0]
-            is_named = name.startswith((NODES, RELATIONSHIPS)) or re.search(rb":LABEL|:TYPE|\b_labels|~label", header)
-            if name.startswith(RELATIONSHIPS) or re.search(rb":START_ID|~from", header):
+                header = peek(files[0], 4096).partition("\n")[0]
+            is_named = name.startswith((NODES, RELATIONSHIPS)) or re.search(r":LABEL|:TYPE|\b_labels|~label", header)
+            if name.startswith(RELATIONSHIPS) or re.search(r":START_ID|~from", header):
                 found[1].append(files if is_named else {label.upper(): files})
             elif is_named:
                 found[0].append(files)

@@ -11,6 +11,8 @@ import click
 import msgspec
 
 from memoradb.backup.keys import read_key
+from memoradb.core.errors import ArgumentError
+from memoradb.core.text_files import check_encoding
 from memoradb.exchange import formats, history, importing, note_files, recognising, sealed
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
@@ -38,9 +40,9 @@ _OUTCOMES: Final = {
 
 def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
     try:
-        "a".encode(name or "utf-8")
-    except (LookupError, UnicodeError):
-        raise click.BadParameter(f"{name} is not an encoding such as cp1251, gbk or shift_jis.") from None
+        check_encoding(name or "utf-8")
+    except ArgumentError as error:
+        raise click.BadParameter(f"{error.message} {error.hint}") from None
     return name or None
 
 

@@ -10,20 +10,23 @@ from __future__ import annotations
 import re
 import shutil
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown, StorageError
 from memoradb.core.printable import printable
+from memoradb.core.text_files import Undecodable
 from memoradb.memql.syntax.completion import Names, read_names
 
 from .batch_progress import batch_progress
 from .output import show_notes, table_of
 from .shell_input import Command, InputReader, Item, Statement, Unfinished, is_complete
 from .shell_parameters import LINES_BEFORE_EXPRESSION, evaluate, is_mistaken_for_string, parse_assignment
+from .text_input import piped_lines
 
 if TYPE_CHECKING:
     from memoradb.database import Transaction
@@ -70,7 +73,10 @@ class Shell:
 
     def run(self) -> None:
         """Execute statements and commands from standard input until EOF or ``:quit``."""
-        read = self._editor() if self._interactive and sys.stdout.isatty() else _read_line
+        if self._interactive:
+            read = self._editor() if sys.stdout.isatty() else _read_line
+        else:
+            read = partial(_next_line, piped_lines())
         reader = InputReader()
         while not self._has_stopped:
             try:
@@ -79,7 +85,10 @@ class Shell:
                 if not self._interactive:
                     self._run_items(list(reader.finish()))
                 break
-            except UnicodeDecodeError as error:
+            except Undecodable as error:
+                self._report(error.explanation)
+                break
+            except UnicodeDecodeError as error:  # of a terminal
                 self._report(f"Standard input is not {error.encoding.upper()}: {error}.")
                 break
             except KeyboardInterrupt:
@@ -314,11 +323,15 @@ def _tell(message: str) -> None:
 
 def _read_line(prompt: str) -> str:
     """Read like ``input``, which would drop the exception of a signal that arrives while it flushes the output."""
+    return _next_line(iter(sys.stdin.readline, ""), prompt).removesuffix("\n")
+
+
+def _next_line(lines: Iterator[str], prompt: str) -> str:
     sys.stderr.flush()
     print(prompt, end="", flush=True)
-    if not (line := sys.stdin.readline()):
+    if (line := next(lines, None)) is None:
         raise EOFError
-    return line.removesuffix("\n")
+    return line
 
 
 def run_shell(target: Target, name: str, *, fail_fast: bool = False) -> bool:

@@ -107,8 +107,6 @@ class InputReader:
         """Yield the items that one or more whole lines complete."""
         for line in text.split("\n"):
             self._line += 1
-            if self._line == 1:
-                line = line.removeprefix("\ufeff")  # editors on Windows write a byte order mark
             yield from self._read_line(line + "\n")
 
     def finish(self) -> Iterator[Item]:

@@ -117,7 +117,7 @@ class _ImportCommand(click.Command):
 @click.option(
     "--multiline-fields/--no-multiline-fields", default=None, help="CSV: allow line breaks in quotes (default)."
 )
-@click.option("--encoding", help="Character encoding, detected by default.")
+@click.option("--encoding", help="The encoding of files that are not Unicode, such as cp1252.")
 @click.option("--guess-types/--no-guess-types", default=None, help="Guess types of text; default for plain CSV.")
 @click.option("--trim/--no-trim", default=None, help="Remove spaces around values; default if a CSV header has any.")
 @click.option("--skip-lines", type=click.IntRange(min=0), help="CSV: lines above the header, detected by default.")
@@ -311,17 +311,15 @@ def _call_for_files(
 
 def _without_descriptions(files: list[str]) -> list[str]:
     """Leave out the JSON and XML files beside CSV or Parquet that describe these, such as ``datapackage.json``."""
+    from memoradb.bulk.blocks import peek
     from memoradb.bulk.file_groups import ending_of
 
     def is_description(file: str) -> bool:
         if ending_of(file) not in (".json", ".xml"):
             return False
-        from memoradb.bulk.charsets import detect_encoding
-        from memoradb.bulk.json_files import head_of
-
-        head = head_of(file, detect_encoding(file, lambda _: None)).lstrip()
-        has_rows = head.startswith(b"[") or re.match(rb"{.*}\s*\n\s*{", head)
-        return not (has_rows or b"<graphml" in head)
+        head = peek(file, 1 << 20).lstrip()
+        has_rows = head.startswith("[") or re.match(r"{.*}\s*\n\s*{", head)
+        return not (has_rows or "<graphml" in head)
 
     if all(ending_of(file) in (".json", ".jsonl", ".ndjson", ".xml", ".graphml") for file in files):
         return files

@@ -11,6 +11,8 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from memoradb.core.text_files import decode_leniently
+
 from .files import READ_ERRORS, File, start_of
 from .formats import signal_export
 from .formats.note_apps import ENCRYPTED, KEEP_MARKS, TRASH
@@ -69,7 +71,7 @@ class Layout:
                 self._spare |= {root / name, root / name.title()}
 
     def _survey_signal(self, chat: File) -> None:
-        folder, start = chat.name.parent, _start(chat).decode(errors="replace")
+        folder, start = chat.name.parent, decode_leniently(_start(chat))
         if signal_export.is_chat(start) or (not start and chat.name.stem == "chat"):  # a contact who never wrote
             self._signal_pages.add(folder / "index.html")
             self._spare |= {folder / "data.json", folder.parent / "style.css", folder.parent / "chat.js"}

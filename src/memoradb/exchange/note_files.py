@@ -19,6 +19,7 @@ from memoradb.clients.declaration import Kept
 from memoradb.core.attributes import cached_property
 from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
+from memoradb.core.text_files import Undecodable
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import adopted, end_documents
@@ -26,6 +27,7 @@ from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.memory.transfer.declarations import Document
 
 from . import history
+from .decoding import NOT_TEXT, decode
 from .deleted_folders import DeletedFolders
 from .files import READ_ERRORS, File
 from .formats import notes, pages
@@ -141,6 +143,8 @@ class Notes:
             (self._report.failed if file.is_named else self._report.skipped).add(without_extra(), name)
         except pages.Unreadable as error:
             self._report.failed.add(str(error), name)
+        except Undecodable as error:
+            self._report.failed.add(NOT_TEXT, error.explanation)
         except Exception as error:  # the parsers raise errors of all kinds for a damaged file
             what = (
                 "unreadable files"
@@ -227,7 +231,12 @@ class Notes:
                     # A text that moves to another page stays the same memory.
                     items.append(item | {"key": self._reading.item("note", f"{name}\n{text}")["key"]})
         else:
-            read = pages.word_text(content) if suffix == ".docx" else pages.html_text(content, self._reading.encoding)
+            if suffix == ".docx":
+                read = pages.word_text(content)
+            else:
+                encoding = self._reading.encoding or pages.declared_encoding(content)
+                markup = "".join(decode(iter([content]), encoding, str(file.name)))
+                read = pages.web_page_text(self._reading.valid(markup))
             source |= {"url": read.url} if read.url else {}
             *former_texts, text = read.former_texts[:1] if as_formerly else (*read.former_texts, read.text)
             items = self._page_items(file, read.title or name, text, source)

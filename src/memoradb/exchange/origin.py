@@ -103,6 +103,8 @@ class SourceOfImport:
 
     def _forms(self, path: Path, options: dict[str, Any]) -> Forms:
         reading = Reading(**self._options | options)
+        if options:  # up to 0.9.0, a file that was not Unicode was stored as Windows-1252 unless an encoding was named
+            reading.encoding = reading.encoding or "cp1252"
         reading.uploaded_as, reading.has_folder = self._reading.uploaded_as, self._reading.has_folder
         return Forms(path, reading)
 

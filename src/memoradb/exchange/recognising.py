@@ -13,13 +13,15 @@ from msgspec import ValidationError
 from msgspec.structs import replace
 
 from memoradb.clients.reading.past import Past
+from memoradb.clients.reading.records import json_object
 from memoradb.core.errors import ArgumentError
 from memoradb.core.repository import is_git_directory
+from memoradb.core.text_files import Undecodable, decode_leniently
 from memoradb.memory.transfer.declarations import Document
 
 from . import history, json_lines, past_sessions
 from .commits import read_commits
-from .decoding import decode
+from .decoding import NOT_TEXT, decode
 from .deleted_folders import DeletedFolders
 from .files import READ_ERRORS, File, files_of, on_disk, start_of
 from .formats import (
@@ -64,11 +66,11 @@ _TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
 _DATA_SUFFIXES: Final = (*_TABLE_SUFFIXES, ".parquet", ".xlsx", ".db", ".sqlite", ".sqlite3")
 _HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz", ".enex", ".ics", ".ical")
 _CHAT_PAGE: Final = re.compile(
-    rb'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)"|class="page" id="pg0")'
-    rb"|var jsonData ?=|<title>ChatGPT Data Export"
+    r'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)"|class="page" id="pg0")'
+    r"|var jsonData ?=|<title>ChatGPT Data Export"
 )
 """Marks a page of Telegram, Discord, Meta or Signal, or that in which ChatGPT's export repeats its conversations."""
-_TAKEOUT_INDEX: Final = re.compile(rb'\.service_tile_list\b|class="(?:service_tile_list|job-id hidden)"')
+_TAKEOUT_INDEX: Final = re.compile(r'\.service_tile_list\b|class="(?:service_tile_list|job-id hidden)"')
 _START_BYTES: Final = 1 << 19
 """What is read to recognise a file. Google's pages begin with some hundred KB of styles."""
 _DAMAGED: Final = "damaged places; the whole records before them were read"
@@ -141,6 +143,8 @@ class PathReader:
             self._reading.place, self._reading.origin = str(file.name), file.origin
             try:
                 self._file(file, errors)
+            except Undecodable as error:
+                report.failed.add(NOT_TEXT, error.explanation)
             except ArgumentError as error:
                 report.failed.add("files that were not read", f"{file.name}: {error.message}")
             except ImportError:
@@ -191,18 +195,16 @@ class PathReader:
         chunks = self._chunks(file, errors)
         start = start_of(chunks, _START_BYTES)
         chunks = chain([start], chunks)
-        is_page = suffix in (".html", ".htm")
-        if is_page and (chat := _CHAT_PAGE.search(start)):
+        page = decode_leniently(start) if suffix in (".html", ".htm") else ""
+        if chat := _CHAT_PAGE.search(page):
             is_spare = not chat[1] and len(self.files) > 1
             (report.skipped if is_spare else report.failed).add(_PAGES, name)
-        elif is_page and _TAKEOUT_INDEX.search(start):
+        elif _TAKEOUT_INDEX.search(page):
             report.skipped.add(SPARE, name)
             self._sink.end_note(file)
-        elif is_page and (product := gemini.product_of(start.replace(b"\0", b"").decode(errors="replace"))):
+        elif page and (product := gemini.product_of(page)):
             if gemini.is_own(product):
-                self._add_chat(
-                    file, None, gemini.page(decode(chunks, reading.encoding or "cp1252", name, report), reading)
-                )
+                self._add_chat(file, None, gemini.page(decode(chunks, reading.encoding, name), reading))
                 self._sink.end_note(file)
             else:
                 (report.failed if file.is_named else report.skipped).add(gemini.OTHER_PRODUCTS, name)
@@ -214,13 +216,17 @@ class PathReader:
         elif not (file.is_named or self.notes.wants(file) or name.lower().endswith(_HISTORY_SUFFIXES)):
             report.skipped.add(UNKNOWN, name)
         else:
-            pieces = decode(chunks, reading.encoding, name, report)
+            pieces = decode(chunks, reading.encoding, name, _is_transcript(name, start))
             try:
                 head = next(pieces)
-            except UnicodeError:
-                is_text = name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)) or b"\0" not in start
-                remarks = report.skipped if suffix == ".txt" and not file.is_named else report.failed
-                remarks.add("files that are not text, or need --encoding" if is_text else _unknown(name), name)
+            except Undecodable as error:
+                is_binary = b"\0" in start
+                if is_binary and not name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)):
+                    report.failed.add(_unknown(name), name)
+                elif is_binary and suffix == ".txt" and not file.is_named:
+                    report.skipped.add(NOT_TEXT, error.explanation)
+                else:
+                    report.failed.add(NOT_TEXT, error.explanation)
                 return
             self._text(file, head, pieces, errors)
 
@@ -385,6 +391,14 @@ class PathReader:
 def _unknown(name: str) -> str:
     """Return the remark for a file that was read and has no known format."""
     return UNKNOWN_TABLES if name.lower().endswith(_DATA_SUFFIXES) else UNKNOWN
+
+
+def _is_transcript(name: str, start: bytes) -> bool:
+    """Return whether a file is an assistant's session. Its second line tells if the first is damaged."""
+    if ".jsonl" not in name:
+        return False
+    lines = decode_leniently(start).split("\n", 2)[:2]
+    return any(history.is_of_session(json_object(line)) for line in lines)
 
 
 def _may_be_history(file: File) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any, Final
 
+from memoradb.core.text_files import Undecodable
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.remind import BRIEFING_BYTES
 from memoradb.memory.text.normalising import fold
@@ -112,8 +113,11 @@ class RuleFile:
         self._included.add(target)
         try:
             file = on_disk(Path(target), os.path.basename(target))
-            text = "".join(decode(file.chunks(), self._reading.encoding, str(file.name), report))
-        except (UnicodeError, *READ_ERRORS):
+            text = "".join(decode(file.chunks(), self._reading.encoding, str(file.name)))
+        except Undecodable as error:
+            report.skipped.add("includes that cannot be read as text", f"{place}: {error.explanation}")
+            return []
+        except READ_ERRORS:
             report.skipped.add("includes that cannot be read as text", place)
             return []
         report.read["included files"] += 1

@@ -7,6 +7,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from memoradb.core.text_files import decode_leniently
+
 
 class PastSession(NamedTuple):
     """A session, under the id by which the hook knows it."""
@@ -32,7 +34,7 @@ class Past(NamedTuple):
 def text_in(path: Path) -> str:
     """Return a file's text. A file that is missing or unreadable is empty."""
     try:
-        return path.read_bytes().decode("utf-8-sig", "replace")
+        return decode_leniently(path.read_bytes())
     except (OSError, ValueError):
         return ""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import io
 import json
 import os
@@ -10,6 +9,8 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
+
+from memoradb.core.text_files import decode_leniently, encoding_of
 
 TEXT_TYPES: Final = (None, "text", "input_text", "output_text")
 
@@ -21,12 +22,13 @@ def read_records(path: str, on_damaged: Callable[[int], None], offset: int) -> I
         return
     with suppress(OSError), open(path, "rb") as file:
         lines: Any = file
-        if file.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):  # saved again by an editor
+        # An editor has saved it again. Without a byte order mark, zeros at the start are damage that a crash left.
+        if encoding_of(file.read(4)) in ("utf-16", "utf-32"):
             file.seek(0)
-            lines = io.BytesIO(file.read().decode("utf-16", "replace").encode())
+            lines = io.BytesIO(decode_leniently(file.read()).encode())
         lines.seek(offset)
         for number, raw in enumerate(lines, 1):
-            line = raw.decode("utf-8-sig", "replace").strip()
+            line = decode_leniently(raw).strip()
             record = json_object(line + lines.read().decode(errors="replace") if not offset and line == "{" else line)
             if not record and line not in ("", "{}"):
                 on_damaged(number)

@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar
 
 from msgspec import Struct, ValidationError, convert, field
 
+from memoradb.core.text_files import check_encoding
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key
 from memoradb.memory.transfer.assistant_homes import Homes
@@ -73,6 +74,10 @@ class Reading(Struct):
     may_hold: Callable[[list[str]], bool] = lambda _: False
     """Whether the store has, or may have erased, a memory with one of some keys."""
 
+    def __post_init__(self) -> None:
+        if self.encoding:
+            check_encoding(self.encoding)
+
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""
         same = {own for own in self.me for name in names if name and name.casefold() == own.casefold()}
@@ -99,9 +104,9 @@ class Reading(Struct):
         if self.space and options.get("session"):  # spaces share the names of sessions
             options["session"] = f"{self.space}/{options['session']}"
         item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}
-        item = {name: self._valid(value) for name, value in item.items() if value}
+        item = {name: self.valid(value) for name, value in item.items() if value}
         key = import_key(scope, content if keyed is None else keyed)
-        return {"content": self._valid(content), "key": key} | item
+        return {"content": self.valid(content), "key": key} | item
 
     def document(
         self,
@@ -117,7 +122,7 @@ class Reading(Struct):
         kept = [item for item in given if item["content"].strip()]
         self.report.skipped.add("empty texts", count=len(given) - len(kept))
         name = digest(id, self.space) if id else None
-        document = Document(items=kept, title=self._valid(title), id=name, revised=self.time(revised))
+        document = Document(items=kept, title=self.valid(title), id=name, revised=self.time(revised))
         if kind is not None:
             document["kind"] = kind.value
         if kind in (Kind.CLIPPING, Kind.GROUP, Kind.COMMIT):  # a machine of 0.3.0 knows no kinds, but respects this
@@ -157,9 +162,10 @@ class Reading(Struct):
             self.report.warnings.add("times ignored because they are not ISO 8601", f"{self.place}: {value!s:.40}")
             return None
 
-    def _valid(self, value: Any) -> Any:
+    def valid(self, value: Any) -> Any:
+        """Replace and report the invalid characters of a text, or of a list of names."""
         if isinstance(value, list):
-            return [self._valid(name) for name in value if name and name.strip()]
+            return [self.valid(name) for name in value if name and name.strip()]
         if isinstance(value, str) and not value.isascii():
             value, count = _SURROGATE.subn("\ufffd", value)
             self.report.warnings.add("invalid characters replaced", self.place, count)

@@ -69,8 +69,8 @@ def _users_at(path: Path, encoding: str | None) -> Iterator[str]:
     # What cannot be read is reported in its own turn.
     with ExitStack() as stack, suppress(ArgumentError, *READ_ERRORS):
         for file in files_of(path, stack, Report()):
-            with suppress(UnicodeError, ArgumentError, *READ_ERRORS):
-                pieces = decode(file.chunks(), encoding, "", Report())
+            with suppress(ArgumentError, *READ_ERRORS):
+                pieces = decode(file.chunks(), encoding, "")
                 head = next(pieces, "")
                 if is_json(head):
                     yield from _users_of(records(head, pieces, lambda _: None))

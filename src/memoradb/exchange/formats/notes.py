@@ -22,6 +22,7 @@ from urllib.parse import quote, unquote
 import yaml
 
 from memoradb.core.attributes import cached_property
+from memoradb.core.text_files import Undecodable
 from memoradb.memory.model.clippings import CLIPPED_TAG, names_origin
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import import_key
@@ -206,8 +207,8 @@ class Vault:
         for file in self._files:
             if file.name.suffix.lower() not in SUFFIXES or is_backup(file):
                 continue
-            with suppress(UnicodeError, *READ_ERRORS):  # reported in the file's own turn
-                text = "".join(decode(file.chunks(), self._reading.encoding, "", Report()))
+            with suppress(Undecodable, *READ_ERRORS):  # reported in the file's own turn
+                text = "".join(decode(file.chunks(), self._reading.encoding, ""))
                 if _BLOCK_ID.search(text):
                     fields, head, body = self.front_matter(text, _INTERPRETED, Report())
                     former, body = _former(file, fields, head + body), "\n" * head.count("\n") + body

@@ -13,6 +13,9 @@ from copy import copy
 from typing import Any, Final, NamedTuple
 from unicodedata import normalize
 
+from memoradb.core.errors import ArgumentError
+from memoradb.core.text_files import check_encoding
+
 from . import word_parts
 from .main_text import remove_surroundings
 
@@ -190,10 +193,29 @@ def _check_tags(count: int) -> None:
         raise Unreadable(f"Word and HTML files with over {TAGS_MAX:,} tags; split them")
 
 
-def html_text(content: bytes | str, encoding: str | None = None, has_surroundings: bool = True) -> Page:
-    """Convert a web page."""
-    _check_tags(content.count(b"<") if isinstance(content, bytes) else 0)
-    page = _parsed(content, encoding)
+def declared_encoding(content: bytes) -> str | None:
+    """Return the encoding that a web page declares, unless that is unknown, ASCII or Unicode."""
+    from bs4.dammit import EncodingDetector
+
+    declared = EncodingDetector.find_declared_encoding(content, is_html=True)
+    if not declared or declared.startswith(("utf", "us-ascii", "ascii")):
+        return None
+    try:
+        check_encoding(declared)
+    except ArgumentError:
+        return None
+    return declared
+
+
+def web_page_text(markup: str) -> Page:
+    """Convert a web page, unless it has too many tags."""
+    _check_tags(markup.count("<"))
+    return html_text(markup)
+
+
+def html_text(content: str, has_surroundings: bool = True) -> Page:
+    """Convert HTML."""
+    page = _parsed(content)
     if page.select_one(".page_body .history .message"):
         raise Unreadable("Telegram chats in HTML; export them as JSON")
     title, link = page.title.get_text(" ", strip=True) if page.title else "", page.select_one("link[rel=canonical]")
@@ -239,7 +261,7 @@ def markdown_of(markup: str) -> str:
     if len(markup) > MARKUP_BYTES_MAX:
         raise Unreadable(f"notes and messages of over {MARKUP_BYTES_MAX >> 20} MB")
     _check_tags(markup.count("<"))
-    page = _parsed(re.sub(r"<(en-\w+)([^<>]*)/>|<[?!](?:xml|DOCTYPE)[^<>]*>", _closed, markup), None)
+    page = _parsed(re.sub(r"<(en-\w+)([^<>]*)/>|<[?!](?:xml|DOCTYPE)[^<>]*>", _closed, markup))
     for element in page.select("script, style, svg, img, en-crypt, [style*='--en-task-group']"):
         element.extract()
     _spell_out(page)
@@ -261,11 +283,11 @@ def _closed(found: re.Match[str]) -> str:
     return f"<{found[1]}{found[2]}></{found[1]}>" if found[1] else ""
 
 
-def _parsed(content: bytes | str, encoding: str | None) -> Any:
+def _parsed(content: str) -> Any:
     from bs4 import BeautifulSoup
 
     with warnings.catch_warnings(action="ignore"):  # of pages that look like XML or like a file's name
-        return BeautifulSoup(content, "lxml", from_encoding=encoding)
+        return BeautifulSoup(content, "lxml")
 
 
 def _markdown(element: Any, **options: Any) -> str:

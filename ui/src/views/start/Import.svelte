@@ -68,6 +68,7 @@
     <div class="fields">
       <label>Your name in chats <input name="me" dir="auto" placeholder="Others get low trust" /></label>
       {#if !source}<Where />{/if}
+      <label>Encoding, if not Unicode <input name="encoding" placeholder="Such as cp1252" /></label>
     </div>
     <p class="submit">
       <span class="choice">
