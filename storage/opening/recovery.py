@@ -7,12 +7,13 @@ from typing import TypeAlias
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..checkpoint.manifest import newest_numbers, read_manifest
+from ..checkpoint.manifest import manifest_name, newest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..log.place import START, LogPlace, segments
 from ..log.reader import LogReader
 from ..log.record import Record, RecordKind
+from ..log.segment import segment_numbers
 from ..log.superblock import read_superblock
 from ..log.torn_tail import written_end
 from ..store.graph_store import GraphStore
@@ -38,14 +39,28 @@ def recover(
         ForeignDirectory: a file belongs to another database or has another format version.
     """
     _cipher = find_cipher(vfs, path)  # keeps the key unlocked
-    store, place = _checkpointed(vfs, path, uuid, postpones)
+    store, place, damage = _checkpointed(vfs, path, uuid, postpones)
     checkpoint = store.position
     reader = LogReader(vfs, f"{path}/log", uuid, read_superblock(vfs, path), place)
     records = None if progress is None else _Reported(vfs, f"{path}/log", reader, progress)
-    replay(store, reader, f"{path}/log", records)
+    try:
+        replay(store, reader, f"{path}/log", records)
+    except CorruptionError as error:
+        if damage is not None:  # with that checkpoint, this part of the log might not have been needed
+            raise damage from error
+        if min(segment_numbers(vfs.list(f"{path}/log")), default=0) > place.segment:
+            raise _lost_manifest(vfs, path, error) from error
+        raise
     if records is not None:
         records.finish()
     return store, reader, checkpoint
+
+
+def _lost_manifest(vfs: Vfs, path: str, error: CorruptionError) -> CorruptionError:
+    """Name the other possible cause if the log begins after the newest checkpoint. The files cannot tell which."""
+    manifest = manifest_name(next(newest_numbers(vfs, path), 0) + 1)
+    message = f"{error.message} If it has expired, a later checkpoint is lost, such as {path}/metadata/{manifest}."
+    return CorruptionError(message, file=error.file)
 
 
 class _Reported:
@@ -80,12 +95,14 @@ def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported 
     """Apply the changesets from ``reader`` to ``store``, and return the number of entries read.
 
     Raises:
-        CorruptionError: a record cannot be read or a changeset cannot be decoded.
+        CorruptionError: a record cannot be read or a changeset cannot be decoded, or the log skips entries.
     """
-    count = 0
+    count, start, log = 0, store.position, reader.group()
     replayed = Replay(store)
     try:
         for record in records or reader.records():
+            if log.restarted > start:
+                break
             count += 1
             if record.kind is RecordKind.CHANGESET and record.index > store.position:
                 replayed.add(record.index, record.payload)
@@ -97,22 +114,29 @@ def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported 
             file=file,
             offset_bytes=offset,
         ) from error
+    if log.restarted > start:  # the log is a member's, which has received a checkpoint in place of the earlier entries
+        message = f"{where} goes on from a checkpoint at position {log.restarted}, whose manifest is missing."
+        raise CorruptionError(message, file=where)
     return count
 
 
-def _checkpointed(vfs: Vfs, path: str, uuid: str, postpones: bool) -> tuple[GraphStore, LogPlace]:
+def _checkpointed(
+    vfs: Vfs, path: str, uuid: str, postpones: bool
+) -> tuple[GraphStore, LogPlace, CorruptionError | None]:
     """Open the newest usable checkpoint, or return an empty store and the start of the log.
 
-    Damaged checkpoints are skipped, since replay from an earlier point gives the same result.
+    Damaged checkpoints are skipped, since replay from an earlier point gives the same result. The newest one's error
+    is returned too.
     """
+    damage = None
     for number in newest_numbers(vfs, path):
         try:
             manifest = read_manifest(vfs, path, number)
             if manifest.database != uuid:
                 raise ForeignDirectory(f"{path}/metadata belongs to another database.")
-            return open_store(vfs, path, manifest, postpones=postpones), manifest.place
-        except CorruptionError:
-            continue
+            return open_store(vfs, path, manifest, postpones=postpones), manifest.place, damage
+        except CorruptionError as error:
+            damage = damage or error
     store = GraphStore(uuid, postpones)
     store.keep_requests()
-    return store, START
+    return store, START, damage
