@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from functools import partial
 from itertools import chain, compress
 from typing import Any, Final, NamedTuple
 
@@ -20,6 +21,7 @@ from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import checked
+from memoradb.memql.past import History
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.erasure.receipts import erasures, ids_of
 from memoradb.storage.erasure.reused import ErasedIds
@@ -167,7 +169,7 @@ class _Versions:
 class Past:
     """The memory layer's nodes in the spaces that the caller may write, apart from those already erased."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, history: History) -> None:
         self._labels: dict[int, tuple[str, ...]] = {}
         self._kinds: dict[str, set[int]] = {kind: set() for kind in REQUIRED}
         self.deleted: set[int] = set()
@@ -179,13 +181,19 @@ class Past:
         self._strings: dict[str, tuple[list[int], list[str]]] = {}
         self.reasons: list[tuple[int, str, set[int]]] = []
         """The number, the reason and the written nodes of each transaction that has a reason."""
-        self._erased = self._read_history(call)
+        self._erased = self._read_history(call, history)
         self.reasons = [reason for reason in self.reasons if self._erased.isdisjoint(reason[2])]
         self._admitted = self._admit(call)
         self._link_rows = _Rows(self._link_ends)
         # Other programs have sessions too. Ours have held a memory.
         unproven = self._kinds["Session"] - self.having("last")
         self._kinds["Session"] -= {id for id in unproven if not self.links_of(id)}
+
+    @staticmethod
+    def read(call: Call) -> Past:
+        """Read all the history that is still on the disk."""
+        assert call.context.past is not None, "memories are in a database"
+        return call.context.past.history.read_whole(partial(Past, call))
 
     # --- by columns
 
@@ -291,10 +299,8 @@ class Past:
 
     # --- reading the history
 
-    def _read_history(self, call: Call) -> set[int]:
+    def _read_history(self, call: Call, history: History) -> set[int]:
         """Read all versions, and return the ids of the nodes that are erased already."""
-        assert call.context.past is not None, "memories are in a database"
-        history = call.context.past.history.with_expired()
         latest = call.state.engine.storage.snapshot()
         erased = ErasedIds(history, latest)
         # If a receipt has the id of a live node, an earlier release may have purged its creation from the log.

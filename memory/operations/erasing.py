@@ -126,7 +126,7 @@ def erase(
         )
     if (overlay := call.context.overlay) and overlay.counters.contains_updates:  # the history lacks these changes
         raise ArgumentError("`memory.erase` must come before any other write of its transaction.")
-    choice = Choice(Past(call), text)
+    choice = Choice(Past.read(call), text)
     if choice.matches([reason or ""]):
         raise ArgumentError("The `reason` contains the text to erase, and the receipt would keep it.")
     is_space_assumed = space is None and bool(about or session or project or (until and not (ids or words)))

@@ -38,7 +38,7 @@ class Removal:
 
     def choose_marked(self, marks: Container[Mark]) -> None:
         """Choose what has the marks of an erasure, and all that came of it."""
-        choice = self._choice = Choice(Past(self._call), None, is_unseen=True)
+        choice = self._choice = Choice(Past.read(self._call), None, is_unseen=True)
         past = choice.past
         unnamed = past.ids(*(kind for kind in KINDS if kind not in NAMED))
         marked = past.in_order(past.search(unnamed, lambda id: by_id(id) in marks, "id"))

@@ -172,7 +172,7 @@ def follow(call: Call) -> None:
     around = surroundings(call, (node.node for node in nodes))
     if erased := {node.node for node in nodes if node.before.is_erased}:
         marks = Erased(call)
-        choice = Choice(Past(call), None, is_unseen=True)
+        choice = Choice(Past.read(call), None, is_unseen=True)
         deleted = choice.past.search(choice.past.deleted, lambda id: by_id(id) in marks, "id")
         choice.take(choice.past.in_order(erased | deleted))
         choice.take_unused()

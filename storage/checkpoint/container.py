@@ -150,6 +150,10 @@ class MappedArrays(PlacedArrays):
         self._headers = {header.name: header for header in headers}
         self._path = path
         self._verified: dict[str, NDArray[Any]] = {}
+        self._placed: set[str] = set()
+        """The arrays that were verified where they were placed."""
+        self._is_whole = False
+        """Whether every byte of the file is known to be right."""
 
     def __getitem__(self, name: str) -> NDArray[Any]:
         found = self._verified.get(name)
@@ -190,6 +194,26 @@ class MappedArrays(PlacedArrays):
             return
         if not trusted:
             self._verify(header, raw)
+            self._placed.add(name)
+
+    def verify(self) -> None:
+        if not self._is_whole:
+            self._verify_rest()
+            self._is_whole = True
+
+    def _verify_rest(self) -> None:
+        """Verify the unread arrays, and the padding. Its damage is harmless, but ``check`` would go on reporting it."""
+        end = _HEADER_AT + _FIXED.unpack_from(self._data[: _FIXED.size])[2]
+        for name, header in self._headers.items():
+            if name not in self._verified and name not in self._placed:
+                self._verify(header, self._part(name))
+            self._verify_padding(end, self._start + header.offset)
+            end = self._start + header.offset + header.size
+        self._verify_padding(end, len(self._data))
+
+    def _verify_padding(self, start: int, stop: int) -> None:
+        if start < stop and bytes(self._data[start:stop]) != bytes(stop - start):
+            raise CorruptionError(f"{self._path} is damaged between its arrays.", file=self._path, offset_bytes=start)
 
     def _verify(self, header: _ArrayHeader, part: memoryview) -> None:
         if crc32c(part) != header.crc32c:
@@ -203,6 +227,7 @@ class MappedArrays(PlacedArrays):
         """Mark all arrays as verified, because the file was just written."""
         for name in self._headers:
             self._verified.setdefault(name, self._array(name))
+        self._is_whole = True
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._headers)
@@ -217,6 +242,7 @@ class DecryptedArrays(MappedArrays):
     def __init__(self, data: SealedBytes, start: int, headers: list[_ArrayHeader], path: str) -> None:
         super().__init__(data, start, headers, path)
         self._cipher = data.cipher
+        self._sealed = data
 
     def __getitem__(self, name: str) -> NDArray[Any]:
         if (found := self._verified.get(name)) is None:
@@ -237,6 +263,9 @@ class DecryptedArrays(MappedArrays):
 
     def trust(self) -> None:
         """Leave the arrays encrypted until they are needed."""
+
+    def _verify_rest(self) -> None:
+        self._sealed.verify()
 
 
 class EncodedMap(Mapping[str, Any]):

@@ -6,27 +6,22 @@ checkpoint would keep the index of all deleted data. It needs only the values, f
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from typing import Final
 
 from msgspec.structs import replace
 
-from ..disk.derived import is_derived
+from ..disk.derived import is_derived, search_index_of
 from ..disk.vfs import Vfs, unless_in_use
 from ..merge_policy import ENTRIES
 from .manifest import FORMAT, read_manifest, write_manifest
 from .thinning import Summary
 
-_SEARCH_INDEX: Final = re.compile(r"(?:text|vectors)/index-\d+")
-
 
 def _index_of(path: str) -> str | None:
-    """Return what the files of one index have in common. Those of all derived indexes count as one."""
-    if is_derived(path):
-        return "derived"
-    found = _SEARCH_INDEX.match(path)
-    return found and found[0]
+    """Return what the files of one index have in common. All but full-text and vector indexes count as one."""
+    if not is_derived(path):
+        return None
+    return search_index_of(path) or "others"
 
 
 def _index_sizes(checkpoint: Summary) -> Counter[str]:

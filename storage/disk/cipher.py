@@ -190,6 +190,11 @@ class SealedBytes:
         self.cipher = _cipher(head[:ID_BYTES])
         self._aes, self._path, self._pieces = self.cipher.for_file(head[ID_BYTES:]), path, data[_FILE_HEAD:-4]
         self._last = len(self._pieces) // (PIECE_BYTES + TAG_BYTES)
+        self._file = data
+
+    def verify(self) -> None:
+        """Verify the whole file without decrypting it, or raise ``CorruptionError``."""
+        check_sealed(self._file, self._path)
 
     def __len__(self) -> int:
         return max(0, len(self._pieces) - (self._last + 1) * TAG_BYTES)

@@ -29,6 +29,11 @@ class Section:
     file: DataFile | None = field(default=None, compare=False)
     """The file that already holds this section, if any, so that it need not be rewritten."""
 
+    def verify(self) -> None:
+        """Verify all of the section's file that no access has verified yet, or raise CorruptionError."""
+        if isinstance(self.arrays, PlacedArrays):
+            self.arrays.verify()
+
 
 class PlacedArrays(Mapping[str, NDArray[Any]]):
     """File-backed arrays that can be mapped over existing memory."""
@@ -39,6 +44,10 @@ class PlacedArrays(Mapping[str, NDArray[Any]]):
 
     def place(self, name: str, target: NDArray[Any], trusted: bool = False) -> None:
         """Load an array into ``target``, which has the same dtype and shape. Verify it unless ``trusted``."""
+        raise NotImplementedError
+
+    def verify(self) -> None:
+        """Run ``Section.verify``."""
         raise NotImplementedError
 
 

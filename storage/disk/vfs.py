@@ -200,6 +200,11 @@ def is_denied(error: StorageError) -> bool:
     return type(error) is StorageError and isinstance(cause, OSError) and cause.errno in denials
 
 
+def is_missing(error: StorageError) -> bool:
+    """Return whether an error was caused by a file that did not exist at that moment."""
+    return isinstance(error.__cause__, FileNotFoundError | NotADirectoryError)
+
+
 @contextlib.contextmanager
 def unless_in_use() -> Generator[None]:
     """Leave a block of housekeeping at a file that may not be removed or replaced yet.

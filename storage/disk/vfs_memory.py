@@ -249,7 +249,7 @@ class MemoryVfs:
     def _content(self, path: str) -> Content:
         found = self._names.get(path)
         if found is None:
-            raise StorageError(f"{path}: No such file or directory.")
+            raise StorageError(f"{path}: No such file or directory.") from FileNotFoundError(path)
         return found
 
     def read(self, path: str) -> bytes:

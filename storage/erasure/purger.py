@@ -16,6 +16,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
@@ -34,6 +35,7 @@ from .register import AWAITED, Copy, Register, pending
 
 if TYPE_CHECKING:
     from ..engine import Engine
+    from ..history import History
     from ..log.place import LogPlace
     from ..log.record import Record
     from ..log.rewrite import Change
@@ -226,7 +228,8 @@ class Purger:
             clean = {number for number in manifest_numbers(engine.vfs, path) if number >= done.checkpoint}
             remove_checkpoints(engine.vfs, path, clean if base is None else clean | {base})
         with self.borrow():
-            change, state = self._redacting(done.erased, self._beginning(path)), done.place.group(0)
+            beginning = engine.history.read_whole(partial(self._beginning, path))
+            change, state = self._redacting(done.erased, beginning), done.place.group(0)
             if state.term or state.hard_state:  # the log is a member's, or was restored from one
                 change = blanking_cut(engine.vfs, f"{path}/log", engine.uuid, engine.position, change)
             log.rewrite(done.place.segment, change)
@@ -234,11 +237,10 @@ class Purger:
                 self._purge_past(path, done.ever_erased)  # it may have grown since the last purge
         return done.number
 
-    def _beginning(self, path: str) -> Snapshot | None:
+    def _beginning(self, path: str, history: History) -> Snapshot | None:
         """Return the state at which the history begins, if the log has records from before it."""
         from ..log.place import place_before
 
-        history = self._engine.history.with_expired()
         horizon = history.horizon
         if horizon and place_before(self._engine.vfs, f"{path}/log", 0).group(0).index < horizon:
             return history.at(horizon)
@@ -272,6 +274,18 @@ class Purger:
 
     def scrub(self, log: PurgedLog) -> Scrubbed:
         """Continue with a store of only live values, and write its checkpoint. Requires ``working``."""
+        engine = self._engine
+        assert engine.checkpointer is not None
+        # The private store catches up from the log, however many checkpoints are written meanwhile.
+        number, gone, ever_gone = engine.history.readers.keeping(0, self._adopt_scrubbed_store)
+        place = log.begin_segment()
+        manifest = engine.checkpointer.checkpoint(is_forced=True)
+        if manifest is None:
+            raise StorageError("No checkpoint can be written at the moment.")
+        return Scrubbed(number, gone, ever_gone, manifest.number, place)
+
+    def _adopt_scrubbed_store(self) -> tuple[int, Erased, Erased]:
+        """Return the number of the latest erasure, what the pending ones cover, and what all of them do."""
         from .scrub import erased, scrub
 
         engine = self._engine
@@ -283,11 +297,7 @@ class Purger:
             if not engine.open_transactions() or self._stopping.wait(_SLICE_SECONDS):
                 break
         engine.adopt(store)
-        place = log.begin_segment()
-        manifest = engine.checkpointer.checkpoint(is_forced=True)
-        if manifest is None:
-            raise StorageError("No checkpoint can be written at the moment.")
-        return Scrubbed(number, gone, ever_gone, manifest.number, place)
+        return number, gone, ever_gone
 
     def _remove_questions(self) -> None:
         """Without the memory layer, which can blank only their texts, remove the recorded questions."""

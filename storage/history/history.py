@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import count, takewhile
-from typing import Final
+from typing import Final, TypeVar
 
 from memoradb.core import sections
 from memoradb.core.cache import Cache, LruPolicy
@@ -22,6 +22,7 @@ from memoradb.core.single_flight import SingleFlight
 from memoradb.core.spaces import Spaces
 
 from ..changeset import Changeset
+from ..checkpoint.readers import HistoryReaders
 from ..disk.vfs import Vfs
 from ..memory_limit import MemoryPool
 from ..store.graph_store import GraphStore
@@ -38,6 +39,8 @@ from .versions import Version, version_at, versions
 
 REPLAYS_MAX: Final = 4
 """Maximum number of states rebuilt at once. Each may be as large as the graph."""
+
+_T = TypeVar("_T")
 
 
 class History:
@@ -72,6 +75,7 @@ class History:
         self._records = records
         self._present = present
         self._forgets = forgets
+        self.readers = HistoryReaders()
         self._expired = Mark(0, 0, 0)
         """The commit before which history is hidden, although its files may still exist."""
         self._views: Cache[int, ReplayCursor] = Cache(LruPolicy(bytes_max))
@@ -125,12 +129,29 @@ class History:
             self._expired = self._mark_at(position)
 
     def with_expired(self) -> History:
-        """Return this history with what ``expire`` hides. An erasure must find all that is still on the disk."""
-        if self._expired.position <= self._records.horizon:
-            return self
+        """Return this history with what ``expire`` hides, now or later."""
         whole = History(self._records, self._present, forgets=True, clock=self._clock)
         whole._change_index = self._change_index
+        whole.readers = self.readers
         return whole
+
+    def read_whole(self, read: Callable[[History], _T]) -> _T:
+        """Call ``read`` with all the history that is still on the disk, as an erasure must, and keep that meanwhile.
+
+        A member's voter removes its log from another process, and commits push changes out of a history in memory.
+        If either takes away what ``read`` needs, it is called again.
+        """
+        return self.readers.keeping(0, partial(self._read_until_whole, read))
+
+    def _read_until_whole(self, read: Callable[[History], _T]) -> _T:
+        while True:
+            whole = self.with_expired()
+            horizon = whole.horizon
+            try:
+                return read(whole)
+            except HistoryUnavailable:
+                if whole.horizon == horizon:
+                    raise
 
     def count_in(self, pool: MemoryPool) -> None:
         """Count the cached states towards a memory limit."""
@@ -169,11 +190,16 @@ class History:
         with self._making, uninterrupted():
             if (found := self._held(position)) is not None:
                 return found
+        distance = self._records.distance(position)
+        return self.readers.keeping(position - distance, partial(self._rebuild, position, distance, present))
+
+    def _rebuild(self, position: int, distance: int, present: Snapshot) -> Snapshot:
+        """Replay from a cached cursor, or else from the checkpoint that is ``distance`` positions earlier."""
         with sections.CRITICAL:  # from taking a permit to the duty to return it
             self.replay_permits.acquire(partial(sections.interruptibly, check_cancelled))
             try:
                 with self._making, uninterrupted():
-                    cursor = self._cursor_near(position) or self._new_cursor(position)
+                    cursor = self._cursor_near(position, distance) or self._new_cursor(position)
                     cursor.is_at_rest = False
                 return sections.interruptibly(self._reach, cursor, position, present)
             finally:
@@ -218,9 +244,9 @@ class History:
         if position > newest:
             raise HistoryUnavailable(f"There is no position {position} yet; the newest is {newest}.", horizon=horizon)
 
-    def _cursor_near(self, position: int) -> ReplayCursor | None:
+    def _cursor_near(self, position: int, distance: int) -> ReplayCursor | None:
         """Return the cached cursor that needs the least replay, or None if a checkpoint is as close."""
-        best, shortest = None, self._records.distance(position)
+        best, shortest = None, distance
         for number in self._views.keys():  # noqa: SIM118
             cursor = self._views.peek(number)
             if cursor is not None and cursor.is_at_rest and 0 <= position - cursor.position < shortest:

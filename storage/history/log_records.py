@@ -6,7 +6,6 @@ import bisect
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import Final
 
 from msgspec import Struct
@@ -172,15 +171,17 @@ class LogRecords:
     def _kept(self) -> _Kept:
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
         found: dict[int, Manifest] = {}
+        cached = self._manifests
         for number in manifest_numbers(self._vfs, self._path):
-            manifest = self._manifests.get(number)
+            manifest = cached.get(number)
             if manifest is None:
                 try:
                     manifest = read_manifest(self._vfs, self._path, number)
                 except StorageError:
                     continue  # damaged or deleted since the listing: fall back to an older checkpoint
             found[number] = manifest
-        self._manifests = found
+        if self._manifests is cached:  # otherwise ``forget`` may have been called, since some of them were rewritten
+            self._manifests = found
         whole = (manifest for manifest in found.values() if manifest.place.segment >= first)
         return _Kept(tuple(sorted(whole, key=lambda m: m.position)), first)
 
@@ -194,14 +195,20 @@ class LogRecords:
 
     def base(self, position: int, postpones: bool = False) -> GraphStore:
         nearest = self._nearest(position)
-        for manifest in nearest:
-            if (store := self._opened(manifest, postpones)) is not None:
-                return store  # otherwise an older checkpoint plus more replay gives the same state
+        damage = None
+        for manifest in nearest:  # an older checkpoint plus more replay gives the same state
+            try:
+                if (store := self._opened(manifest, postpones)) is not None:
+                    return store
+            except CorruptionError as error:
+                damage = error
         if nearest:
             self._manifests = {}  # a compaction may have moved one to a later position
             if self._nearest(position) != nearest:
                 return self.base(position, postpones)
         horizon = self.horizon
+        if horizon and damage is not None:
+            raise damage
         if horizon:
             raise HistoryUnavailable(
                 f"The state at position {position} is no longer kept; the oldest is that at {horizon}.",
@@ -211,12 +218,17 @@ class LogRecords:
         return GraphStore(self._uuid, postpones)
 
     def _opened(self, known: Manifest, postpones: bool) -> GraphStore | None:
-        """Open a checkpoint, or return None if it is damaged or gone. It may lose its indexes at any moment."""
-        tried = None
-        while (manifest := current_manifest(self._vfs, self._path, known)) and manifest != tried:
-            with suppress(CorruptionError):
+        """Open a checkpoint, or return None if it is gone. A purge may give it other files at any moment.
+
+        Raises:
+            CorruptionError: a file that it still names is damaged.
+        """
+        while manifest := current_manifest(self._vfs, self._path, known):
+            try:
                 return open_store(self._vfs, self._path, manifest, self._cold, postpones)
-            tried = manifest
+            except CorruptionError:
+                if current_manifest(self._vfs, self._path, known) == manifest:
+                    raise
         return None
 
     def state_at(self, position: int, postpones: bool = False, keeps_requests: bool = True) -> GraphStore:
@@ -249,9 +261,9 @@ class LogRecords:
         if near:
             yield from (entry for entry, _ in newest if after < entry.position <= upto)
             return
-        reader = LogReader(self._vfs, f"{self._path}/log", self._uuid, start=self._place(after))
         unmarked = 0
         try:
+            reader = LogReader(self._vfs, f"{self._path}/log", self._uuid, start=self._place(after))
             for record in reader.records(upto=upto):
                 check_cancelled()
                 unmarked += 1

@@ -7,6 +7,7 @@ from itertools import takewhile
 from operator import call
 from typing import TYPE_CHECKING, Any
 
+from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.cancellation import uninterrupted
@@ -41,6 +42,14 @@ Fill = Callable[[], tuple[IntArray, Sequence[Column]]]
 
 RunBuild = Callable[[Callable[[], None]], None]
 """A function that runs a deferred build and waits for it; see ``GraphStore.run_build``."""
+
+
+class Rebuild(Struct, frozen=True):
+    """How the first use of a full-text or vector index builds it, if the checkpoint has nothing that serves."""
+
+    fill: Fill
+    run: RunBuild
+    on_done: Callable[[], None]
 
 
 def differences(found: Mapping[Any, Any], expected: Mapping[Any, Any], name: str) -> list[str]:

@@ -12,6 +12,9 @@ are verified in the recovered graph, after the replayed one has been freed.
 
 A check of the latest state reads only the newest intact checkpoint and the log after it.
 
+A damaged derived file counts only in the checkpoint that opening uses, where its first use repairs it. Nothing would
+repair one that only earlier checkpoints name, and past states do without it.
+
 Damage is reported, never repaired. Segments after a damaged one are scanned for further damage but not applied.
 """
 
@@ -97,6 +100,8 @@ class Report(Struct):
     is_latest_only: bool = False
     """Whether older checkpoints and their part of the log were left out."""
     problems: list[Problem] = field(default_factory=list)
+    unneeded: list[str] = field(default_factory=list)
+    """The damaged derived files that only earlier checkpoints name. They are no problem."""
 
     @property
     def ok(self) -> bool:
@@ -122,6 +127,7 @@ class Report(Struct):
             "locked": self.is_locked,
             "latest_only": self.is_latest_only,
             "problems": problems,
+            "unneeded": self.unneeded,
         }
 
     def text(self) -> str:
@@ -139,6 +145,7 @@ class Report(Struct):
             lines.append("  Only the latest state was checked, not the history.")
         if not self.is_locked:
             lines.append(f"  {UNLOCKED}")
+        lines += [f"  {file} is damaged or missing, but no state needs it." for file in self.unneeded]
         lines += [f"  ! {p.file} at byte {p.offset_bytes}: {p.message}" for p in self.problems]
         return "\n".join(lines)
 
@@ -219,7 +226,7 @@ class Check:
         try:
             for number in manifest_numbers(self._vfs, path):
                 for damage in verify_checkpoint(self._vfs, path, read_manifest(self._vfs, path, number)):
-                    self._report.add(damage)
+                    self._add_unless_derived(damage)
             block = read_superblock(self._vfs, path)
             for _ in LogReader(self._vfs, f"{path}/log", self._uuid, block, verify=True).stream():
                 pass
@@ -231,6 +238,7 @@ class Check:
     def _checkpoints(self) -> list[Manifest]:
         """Verify the checkpoints and return the intact ones, ordered by position."""
         found: list[Manifest] = []
+        in_indexes: list[CorruptionError] = []
         numbers = manifest_numbers(self._vfs, self._path)
         for done, number in enumerate(reversed(numbers) if self._latest else numbers):
             self._advance(_CHECKPOINTS, f"checkpoint {number}", done / len(numbers))
@@ -243,14 +251,24 @@ class Check:
                 self._report.add(error)
                 continue
             for error in damaged:
-                self._report.add(error)
+                self._add_unless_derived(error)
             self._report.files += len(manifest.files)
             if usable := usable_part(manifest, damaged):
                 self._report.checkpoints += 1
                 found.append(usable)
+                in_indexes = damaged
                 if self._latest:
                     break
+        for error in in_indexes:  # of the checkpoint that opening uses
+            self._report.unneeded.remove(error.file)
+            self._report.add(error)
         return sorted(found, key=lambda manifest: manifest.position)
+
+    def _add_unless_derived(self, error: CorruptionError) -> None:
+        if not is_derived(error.file):
+            self._report.add(error)
+        elif error.file not in self._report.unneeded:
+            self._report.unneeded.append(error.file)
 
     def _start(self, manifests: list[Manifest]) -> tuple[GraphStore | None, LogPlace]:
         """Choose where replay starts: the start of the log or, if that is gone, the oldest usable checkpoint."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Final
 
 import msgspec
@@ -23,8 +23,7 @@ from ..checkpoint.manifest import (
     holds,
     manifest_numbers,
     newest_manifests,
-    usable_part,
-    verify_checkpoint,
+    verified_checkpoint,
     write_manifest,
 )
 from ..disk.purged import forget_purged
@@ -161,8 +160,10 @@ class _Tail:
 
 def newest_intact(vfs: Vfs, path: str) -> Manifest | None:
     """Return the newest checkpoint whose files match their hashes, if there is one, without its damaged indexes."""
-    usable = (usable_part(manifest, verify_checkpoint(vfs, path, manifest)) for manifest in newest_manifests(vfs, path))
-    return next(filter(None, usable), None)
+    for manifest in newest_manifests(vfs, path):
+        with suppress(CorruptionError):
+            return verified_checkpoint(vfs, path, manifest)
+    return None
 
 
 # --- damage

@@ -15,11 +15,10 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from memoradb.core.columns import IntArray
-from memoradb.core.errors import CorruptionError
 from memoradb.core.growth import CAPACITY_MIN
 from memoradb.core.regions import allocate, is_region
 
-from ..disk.derived import report_damage
+from ..disk.derived import try_loading
 from ..disk.section import Section, place
 from .segment import Numbers
 
@@ -116,13 +115,9 @@ class Rows:
                     yield part[name][max(0, row - start) :]
 
         mappable = list(takewhile(lambda chunk: chunk.file is not None, chunks))
-        try:
-            self._lay_out(mappable, pieces, _room(starts[-1]), is_trusted=False)
-        except CorruptionError as error:
-            if not mappable:
-                raise
-            self._lay_out((), pieces, _room(starts[-1]))
-            report_damage(error)
+        room = _room(starts[-1])
+        if not (mappable and try_loading(mappable, lambda: self._lay_out(mappable, pieces, room, is_trusted=False))):
+            self._lay_out((), pieces, room)
 
     @staticmethod
     def of_zeros(name: str, count: int) -> Rows:

@@ -4,11 +4,14 @@ They are kept apart from the terms, so they change no statistic, and a plain sea
 
 Checkpoints before format 6 lack them. A *backfill* then reads them from the texts in the graph, in short steps. The
 index builder takes these steps, and so does a search that needs the words sooner or in a store without a builder.
+
+Large streams are read, and so verified, long after the terms. If they are damaged, a backfill replaces them too.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
@@ -16,6 +19,7 @@ import numpy as np
 from memoradb.core.columns import BoolArray
 from memoradb.core.locks import SectionLock
 
+from ..disk.derived import verified
 from ..disk.section import Section
 from .segment import Segment
 from .stream import Rewrite, Stream, first_rows
@@ -46,6 +50,10 @@ class WrittenWords:
         self._skipped = np.zeros(lacking, np.bool_)
         """The rows that were dead when the backfill passed them, so that it could not read their texts."""
         self._filling = SectionLock()
+        self._unverified: Sequence[Section] = ()
+        """The unread sections of the streams before the newest, including the borrowed ones."""
+        self._newest_first = 0
+        """The row with which the newest stream begins, if there are such sections."""
 
     @property
     def newest(self) -> Stream:
@@ -64,10 +72,27 @@ class WrittenWords:
 
     def is_complete(self, version: Version) -> bool:
         """Return whether the streams have the words of all rows that are alive in a state or born later."""
+        self.verify()
+        return self._is_filled(version)
+
+    def _is_filled(self, version: Version) -> bool:
         return not self.is_lacking and not (self._lacking and self._missed(version).any())
+
+    def verify(self) -> None:
+        """Verify the unread streams, before anything reads them. If one is damaged, leave their rows to a backfill."""
+        if not self._unverified:
+            return
+        with self._filling:
+            if not all(map(verified, self._unverified)):
+                self._skipped = np.zeros(self._newest_first, np.bool_)
+                self.streams = [Stream(self._fields), self.newest]
+                self._borrowed = []
+                self._lacking = self._newest_first
+            self._unverified = ()
 
     def words(self, row: int) -> list[list[str]]:
         """Return the words in each field of a row; none if they are lacking."""
+        self.verify()
         for stream, stop in self._bounded(row + 1):
             if row < stop and stream.has(row):
                 return stream.words(row)
@@ -75,6 +100,7 @@ class WrittenWords:
 
     def searched(self, version: Version, read: Read) -> list[tuple[Stream, int]]:
         """Return streams that have the words of a state's live rows, each with the row at which to stop reading it."""
+        self.verify()
         while self._filled < min(self._lacking, version.count):
             self.advance(version, read)
         found = self._bounded(version.count)
@@ -105,10 +131,13 @@ class WrittenWords:
 
     def forked(self, version: Version) -> WrittenWords:
         """Return the words of a state, to which a private table can append. Nothing is copied."""
-        if not self.is_complete(version):
+        unverified = self._unverified  # first, so that the fork too finds what another thread is about to find
+        if not self._is_filled(version):
             return WrittenWords(self._fields, lacking=version.count)
         fork = WrittenWords(self._fields)
         fork._borrowed = self._bounded(version.count)
+        fork._unverified = unverified
+        fork._newest_first = version.count
         return fork
 
     def load(self, streams: Sequence[Sequence[Section]]) -> None:
@@ -121,6 +150,10 @@ class WrittenWords:
             self.streams.append(Stream.deferred(self._fields, sections, first))
             first = first_rows(sections, first)[-1]
         self.streams.append(Stream.loaded(self._fields, newest, first))
+        for section in newest:
+            section.verify()
+        self._unverified = list(chain(*earlier))
+        self._newest_first = first
 
     def installed(self, streams: Sequence[Sequence[Section]]) -> None:
         """Map the segments that are unchanged since these sections were made. Writer only."""

@@ -14,6 +14,7 @@ from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.core.vectors import Vector
 
+from ..disk.derived import try_loading
 from ..disk.section import Section
 from ..view import VectorHits
 from .table import Source, VectorTable
@@ -66,10 +67,11 @@ class MixedVectorIndex(VectorIndex):
         return [Section(prefix, {}, {"dimensions": lengths})]
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        if prefix not in sections:
+        if prefix not in sections or not try_loading([sections[prefix]]):
             return False
         tables = {length: self._empty_table(length) for length in sections[prefix].metadata["dimensions"]}
-        if not all(table.load(sections, self._prefix_of(length, prefix)) for length, table in tables.items()):
-            return False
+        for length, table in tables.items():
+            if not table.load(sections, self._prefix_of(length, prefix), self.rebuild):
+                return False
         self.tables = tables
         return True

@@ -36,8 +36,10 @@ from memoradb.core.hnsw import Settings, can_build_graphs, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.locks import SectionLock
 
+from ..disk.derived import try_loading, verified
 from ..disk.section import Section
 from ..graph.bitmaps import contained
+from ..index.rebuilt import Rebuild
 from ..index.slot_rows import SlotRows
 from ..merge_policy import ENTRIES
 from ..vector_costs import IMAGE_BYTES_MAX, is_exact
@@ -86,6 +88,14 @@ class _Encoded(NamedTuple):
     since: int = 0
 
 
+class _Pending(NamedTuple):
+    """The checkpoint sections of a table that is still to be loaded."""
+
+    sections: dict[str, Section]
+    prefix: str
+    rebuild: Rebuild | None
+
+
 class Dump(NamedTuple):
     """The sections of a table in a checkpoint, and which of them each segment has."""
 
@@ -121,8 +131,7 @@ class VectorTable:
         """The segments that builders are replacing, which nothing else may extend or seal meanwhile."""
         self.unsaved_rows = 0
         """Rows sealed since the last checkpoint."""
-        self._pending: tuple[dict[str, Section], str] | None = None
-        """The checkpoint sections that are still to be loaded, and their prefix."""
+        self._pending: _Pending | None = None
         self._lock = SectionLock()
         """Held briefly to replace ``_encoded``."""
 
@@ -333,7 +342,7 @@ class VectorTable:
     def is_due(self, position: int) -> bool:
         """Return whether ``build_step`` has work to do on the rows born by ``position``."""
         if (pending := self._pending) is not None:
-            return pending[0][pending[1]].metadata.get("due", True)
+            return pending.sections[pending.prefix].metadata.get("due", True)
         fresh = self._top(position) - self._encoded.top
         return fresh > FRESH_ROWS_MAX or self._next_to_seal(position) is not None
 
@@ -523,8 +532,8 @@ class VectorTable:
 
     def dump(self, prefix: str, position: int | None, room_bytes: float) -> Dump:
         """Return the segments, and the slots of their members and of the fresh rows; -1 if not visible."""
-        if (pending := self._pending) is not None and pending[1] == prefix:
-            return Dump(list(pending[0].values()), {})
+        if (pending := self._pending) is not None and pending.prefix == prefix:
+            return Dump(list(pending.sections.values()), {})
         self.settle()
         at = ALIVE - 1 if position is None else position
         self.unsaved_rows, is_due = 0, self.is_due(at)
@@ -549,10 +558,11 @@ class VectorTable:
         about = _described(numbered) | {"due": is_due or lacks_graphs or len(stored) < len(all_segments)}
         return Dump([Section(prefix, {"slots": slots}, about), *chain(*files.values())], files)
 
-    def load(self, sections: dict[str, Section], prefix: str) -> bool:
+    def load(self, sections: dict[str, Section], prefix: str, rebuild: Rebuild | None) -> bool:
         """Attach the sections of ``dump`` for ``settle``, and return whether there are any."""
         if prefix in sections:
-            self._pending = {name: s for name, s in sections.items() if f"{name}-".startswith(f"{prefix}-")}, prefix
+            own = {name: section for name, section in sections.items() if f"{name}-".startswith(f"{prefix}-")}
+            self._pending = _Pending(own, prefix, rebuild)
         return prefix in sections
 
     @property
@@ -561,17 +571,36 @@ class VectorTable:
         return self._pending is None
 
     def settle(self) -> None:
-        """Load the checkpoint. One of version 0.1.0 has no segments, so all its rows are fresh."""
+        """Load the checkpoint. If it is damaged, take the rows from the column, where all of them are fresh."""
         if (pending := self._pending) is None:
             return
         before_wait()
-        sections, prefix = pending
-        slots, segments, top = sections[prefix].arrays["slots"], [], 0
-        about = sections[prefix].metadata
+        segments: list[Segment] = []
+        head = verified(pending.sections[pending.prefix])
+        if head and try_loading(pending.sections.values(), lambda: segments.extend(self._stored_segments(pending))):
+            self._begin(head["slots"], segments)
+        else:
+            assert pending.rebuild is not None
+            pending.rebuild.run(partial(self._begin_with_column, pending.rebuild))
+
+    def _begin_with_column(self, rebuild: Rebuild) -> None:
+        # The column is still that of the checkpoint, since the writer settles an index before it changes the values.
+        slots, (values,) = rebuild.fill()
+        held = [slots.take(positions) for positions, _ in self._similarity.points(values)]
+        self._begin(np.concatenate([slots[:0], *held]), ())
+        rebuild.on_done()
+
+    def _stored_segments(self, pending: _Pending) -> Iterator[Segment]:
+        """Yield the segments of a checkpoint. One of version 0.1.0 has none, so all its rows are fresh."""
+        about, top = pending.sections[pending.prefix].metadata, 0
         for number in (*range(about.get("segments", 0) + about.get("further", 0)), *about.get("later", ())):
-            segments.append(Segment.load(sections, f"{prefix}-{number}", top, self._settings))
-            top += len(segments[-1].rows)
-        is_alive = slots >= 0
+            segment = Segment.load(pending.sections, f"{pending.prefix}-{number}", top, self._settings)
+            top += len(segment.rows)
+            yield segment
+
+    def _begin(self, slots: IntArray, segments: Sequence[Segment]) -> None:
+        """Take the rows as ``dump`` lists them, unless another thread has been quicker."""
+        is_alive, top = slots >= 0, sum(len(segment.rows) for segment in segments)
         with self._lock:
             if self._pending is not None:
                 born, died = np.zeros(len(slots), np.int64), np.where(is_alive, ALIVE, 0)

@@ -16,7 +16,7 @@ from memoradb.core.vector_columns import vector_column
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..index.entries import Entries
-from ..index.rebuilt import PROBLEMS_MAX, differences
+from ..index.rebuilt import PROBLEMS_MAX, Rebuild, differences
 from ..index.reclaiming import Reclaiming
 from ..view import ONLINE, IndexDefinition, IndexState, VectorHits
 from .segment import Segment
@@ -37,6 +37,8 @@ class VectorIndex:
         """By dimension; only a ``mixed`` index has several. Replaced and never changed, since other threads read it."""
         self._dumped: dict[Segment, list[Section]] = {}
         """The sections of each segment in the checkpoint that is being written."""
+        self.rebuild: Rebuild | None = None
+        """Set this before ``load`` if the sections come from files."""
 
     @property
     def state(self) -> IndexState:
@@ -160,12 +162,13 @@ class VectorIndex:
     def installed(self, sections: Mapping[str, Section]) -> None:
         """Note the files of the last ``dump``, so that the next checkpoint need not encode them again."""
         for segment, dumped in self._dumped.items():
-            segment.saved[:] = [sections[section.name] for section in dumped]  # in place, for a renumbered copy
+            if dumped[0].name in sections:  # a checkpoint has all sections of an index, or none
+                segment.saved[:] = [sections[section.name] for section in dumped]  # in place, for a renumbered copy
         self._dumped = {}
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
         (table,) = self.tables.values()
-        return table.load(sections, prefix)
+        return table.load(sections, prefix, self.rebuild)
 
     @property
     def is_settled(self) -> bool:

@@ -8,6 +8,8 @@ import pytest
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory, StorageError
+from memoradb.storage.checkpoint.manifest import newest_manifests
+from memoradb.storage.disk.derived import is_derived
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
@@ -97,6 +99,7 @@ def test_a_damaged_byte_anywhere_is_an_error_or_harmless_but_never_a_wrong_answe
 
 def test_the_check_reports_what_opening_passes_over(closed: MemoryVfs) -> None:
     assert check(PATH, closed.copy()).ok
+    latest = {f"{PATH}/{file.path}" for file in next(newest_manifests(closed, PATH)).files}
     for path, data in closed.files().items():
         if "/log/" in path or path.endswith(".bin"):
             vfs = closed.copy()
@@ -107,7 +110,10 @@ def test_the_check_reports_what_opening_passes_over(closed: MemoryVfs) -> None:
                 report = check(PATH, vfs)
             except StorageError:
                 continue
-            assert not report.ok, path
+            if is_derived(path) and path not in latest:
+                assert report.ok and report.unneeded == [path] and path in report.text()
+                continue
+            assert not report.ok and not report.unneeded, path
             assert report.problems[0].file == path
             assert f"  ! {path}" in report.text()
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from memoradb.backup.catalog import File, path_of
 from memoradb.backup.repository import Damaged, Repository
 from memoradb.core.errors import BackupError, StorageError, TargetUnavailable
+from memoradb.storage.disk.derived import is_derived
 
 from .places import CacheVfs
 
@@ -83,4 +84,10 @@ class FetchingVfs(CacheVfs):
         try:
             return self._repository.read(name, self._repository.catalog.files.get(name, file))
         except Damaged:  # a new epoch may have merged the pieces, which only a reader follows
-            return Repository.open(self._repository.target).read(name, file)
+            reader = Repository.open(self._repository.target)
+        try:
+            return reader.read(name, file)
+        except Damaged:
+            if not is_derived(name):
+                raise
+            return b""  # opening the checkpoint reports the file, and builds its index from the columns
