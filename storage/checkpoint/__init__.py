@@ -9,5 +9,6 @@ Start with ``checkpointer``, which schedules and writes checkpoints while transa
 - ``retention`` decides how much history is kept, and ``thinning`` which checkpoints; ``inventory`` removes the rest.
 - ``outgrown`` takes the indexes of deleted data out of old checkpoints.
 - ``expiry`` asks for the checkpoints and log segments by which a duration ends on time.
-- ``beginning`` finds the checkpoint at which history begins.
+- ``beginning`` finds the checkpoint at which history begins; ``readers`` keeps it for those who read from there.
+- ``remains`` makes a store of a checkpoint that has lost files, for a salvage.
 """

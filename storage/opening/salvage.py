@@ -8,6 +8,9 @@ Files are copied verbatim, which preserves ids, transaction numbers and times. R
 only if the log before the starting checkpoint is lost or damaged within the segment that continues after it. Intact
 records after the damage depend on missing ones, so they are counted but not copied.
 
+Under a limit on history, all checkpoints may share a lost file. If no verifiable state is then as recent, the copy gets
+the ``Remains`` of the newest checkpoint, with the log after it applied, and no history.
+
 The copy of a cluster's member is a single database. It must not take the member's seat, since it may lack entries that
 the member acknowledged.
 """
@@ -24,6 +27,8 @@ from msgspec.structs import replace
 from memoradb.core.errors import CorruptionError, ForeignDirectory, MemoraDBError, StorageError
 from memoradb.core.limits import SEGMENT_BYTES_FIRST
 
+from ..checkpoint.contents import dump
+from ..checkpoint.files import write_checkpoint
 from ..checkpoint.manifest import (
     FOLDERS,
     PACKED,
@@ -36,14 +41,17 @@ from ..checkpoint.manifest import (
     write_manifest,
 )
 from ..checkpoint.opener import open_store
+from ..checkpoint.remains import Remains
+from ..disk.derived import split_path
 from ..disk.vfs import RealVfs, Vfs
 from ..log.boundaries import boundaries, uncompressed
 from ..log.groups import states_of
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader, SegmentEnd
-from ..log.record import encode
+from ..log.record import RecordKind, encode
 from ..log.segment import SegmentHeader, decode_header, encode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblocks, write_superblock
+from ..store.replay import Replay
 from .directory import IDENTITY, UNLOCKED, find_cipher, lock_to_read, read_identity, refuse_inside, write_identity
 from .recovery import recover
 
@@ -78,11 +86,13 @@ class Salvaged(Struct):
     """Whether the source was locked against writers during the copy."""
     damage: list[str] = field(default_factory=list)
     """One message for each piece of damage found."""
+    lost_parts: list[str] = field(default_factory=list)
+    """What the copied state lacks, because only a damaged file of its checkpoint had it."""
 
     @property
     def ok(self) -> bool:
         """Whether the copy has the latest state, as far as can be determined."""
-        return self.behind == 0 and not self.lost_known and not self.was_incomplete
+        return self.behind == 0 and not (self.lost_known or self.was_incomplete or self.lost_parts)
 
     def to_dict(self) -> dict[str, object]:
         """Return the result as a JSON-serialisable dictionary."""
@@ -97,6 +107,7 @@ class Salvaged(Struct):
             "relationships": self.relationships,
             "ok": self.ok,
             "records_lost": self.lost_known,
+            "parts_lost": self.lost_parts,
             "records_behind_damage": self.behind,
             "transactions_behind_damage": self.behind_transactions,
             "of_member": self.is_of_member,
@@ -119,6 +130,7 @@ class Salvaged(Struct):
             lines.append("  nothing of the newest state was lost")
         if self.lost_known:
             lines.append(f"  lost: {self.lost_known:,} records that were durable")
+        lines += [f"  lost: {part}" for part in self.lost_parts]
         if self.behind and self.behind_transactions is not None:
             first, last = self.behind_transactions
             lines.append(
@@ -128,10 +140,11 @@ class Salvaged(Struct):
         return "\n".join([*lines, *(f"  ! {sentence}" for sentence in self.damage)])
 
 
-def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
+def salvage(source: str, target: str, vfs: Vfs | None = None, *, whole_only: bool = False) -> Salvaged:
     """Copy the intact part of the database at ``source`` to ``target``, which must be empty or absent.
 
-    On failure the partial copy is removed. The result notes if the source could not be locked.
+    On failure the partial copy is removed. The result notes if the source could not be locked. With ``whole_only``,
+    a checkpoint that has lost data is of no use.
 
     Raises:
         DatabaseLocked: the source is open.
@@ -149,7 +162,7 @@ def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
     is_new = not vfs.exists(target)
     lock = lock_to_read(vfs, source)
     try:
-        found = _Salvage(vfs, source, target).run()
+        found = _Salvage(vfs, source, target).run(whole_only)
     except BaseException:
         _remove_copy(vfs, target, is_new)
         raise
@@ -201,8 +214,10 @@ class _Salvage:
         self._cipher = find_cipher(vfs, source)
         self._superblock: Superblock | None = None
         """The newest readable superblock, if any."""
+        self._broken: tuple[Manifest, set[str]] | None = None
+        """The newest checkpoint that has lost data, with the paths of its damaged files."""
 
-    def run(self) -> Salvaged:
+    def run(self, whole_only: bool) -> Salvaged:
         found = self._found
         uuid = self._identity()
         self._read_superblock()
@@ -213,6 +228,10 @@ class _Salvage:
             found.was_incomplete = True
             found.damage.append("The member had lost entries earlier, and had not yet received them again.")
         run = self._furthest(uuid, manifests)
+        if self._broken is not None and not whole_only:
+            patched = self._write_remains(uuid, *self._broken, beyond=0 if run is None else run.last)
+            if patched is not None and patched.base is not None:
+                run, manifests = patched, [patched.base]
         if run is None or (run.last == 0 and (found.damage or durable)):
             raise CorruptionError(
                 f"Neither the first record of the log nor a whole checkpoint is left in {self._source}.",
@@ -271,6 +290,8 @@ class _Salvage:
                 if (usable := usable_part(manifest, errors)) and manifest.database == uuid:
                     open_store(self._vfs, self._source, usable)
                     found.append(usable)
+                elif manifest.database == uuid:
+                    self._broken = manifest, {split_path(error.file)[1] for error in errors}
                 for error in errors:
                     self._damaged(error)
             except MemoraDBError as error:
@@ -288,17 +309,49 @@ class _Salvage:
                 continue
             if (0 if base is None else base.position) < installed:
                 continue  # the log has a gap before a checkpoint from another member
-            place = START if base is None else base.place
-            run = _Run(base, self._follow(uuid, place))
-            if run.last < run.first:
-                # A replicated log is read from before the checkpoint. This one ends too early, so use only the
-                # checkpoint.
-                assert base is not None and base.at is not None
-                place = replace(place, groups=(base.at,))
-                run = _Run(base, LogReader(self._vfs, f"{self._source}/log", uuid, start=place))
+            run = self._run_from(uuid, base)
             if best is None or run.last > best.last:
                 best = run
         return best
+
+    def _run_from(self, uuid: str, base: Manifest | None) -> _Run:
+        run = _Run(base, self._follow(uuid, START if base is None else base.place))
+        if run.last >= run.first:
+            return run
+        # A replicated log is read from before the checkpoint. This one ends too early, so use only the checkpoint.
+        assert base is not None and base.at is not None
+        return self._without_log(uuid, base)
+
+    def _without_log(self, uuid: str, base: Manifest) -> _Run:
+        place = replace(base.place, groups=(base.state,))
+        return _Run(base, LogReader(self._vfs, f"{self._source}/log", uuid, start=place))
+
+    def _write_remains(self, uuid: str, broken: Manifest, damaged: set[str], beyond: int) -> _Run | None:
+        """Write what is left of a checkpoint and the log after it to the target, if that goes ``beyond`` a position."""
+        run = self._run_from(uuid, broken)
+        if run.last <= beyond:
+            return None
+        try:
+            remains = Remains(self._vfs, self._source, broken, damaged)
+        except CorruptionError as error:
+            self._damaged(error)
+            return None
+        if run.last > run.first and not remains.has_ids:
+            remains.losses.append(f"the commits after transaction {broken.transaction:,}, which use the lost ids")
+            run = self._without_log(uuid, broken)
+            if run.last <= beyond:
+                return None
+        log, replay = f"{self._source}/log", Replay(remains.store)
+        if run.last > run.first:
+            for record in LogReader(self._vfs, log, uuid, start=broken.place).records(upto=run.last):
+                if record.kind is RecordKind.CHANGESET and record.index > run.first:
+                    replay.add(record.index, record.payload)
+            replay.flush()
+        pin = remains.finish()
+        self._found.lost_parts = remains.losses
+        place = run.reader.place
+        written = write_checkpoint(self._vfs, self._target, dump(pin), uuid, place, cipher=self._cipher)
+        return _Run(written.manifest, LogReader(self._vfs, log, uuid, start=place))
 
     def _follow(self, uuid: str, place: LogPlace) -> LogReader:
         """Read from ``place`` up to the end of the log or the first damage, and return the reader."""
@@ -329,7 +382,8 @@ class _Salvage:
         vfs.make_directory(f"{target}/metadata")
         for path in sorted({file.path for manifest in kept for file in manifest.files}):
             vfs.make_directory(f"{target}/{path.rpartition('/')[0]}")
-            self._copy_file(path if vfs.exists(f"{self._source}/{path}") else path + PACKED)
+            if not vfs.exists(f"{target}/{path}"):  # otherwise it is one of the ``Remains``
+                self._copy_file(path if vfs.exists(f"{self._source}/{path}") else path + PACKED)
         base, end = run.base, run.reader.end
         if base is not None and (end is None or base.place.segment == START.segment or self._is_cut_off(base.place)):
             # A log that has segment 1 is assumed to be complete. This one is not, so write a new segment.

@@ -211,7 +211,7 @@ def _piece_together(
                     file.write_at(0, encode_header(header)[: first.size])
         position = 0
         with suppress(CorruptionError, ForeignDirectory):
-            position = salvage_directory(f"{scratch}/in", f"{scratch}/out").position
+            position = salvage_directory(f"{scratch}/in", f"{scratch}/out", whole_only=True).position
         unmap_unused(scratch)
         if position and Moment(position) == wanted:
             for path in Path(scratch, "out").iterdir():
