@@ -151,7 +151,7 @@ class MappedArrays(PlacedArrays):
         self._path = path
         self._verified: dict[str, NDArray[Any]] = {}
         self._placed: set[str] = set()
-        """The arrays that were verified where they were placed."""
+        """The arrays that were verified when they were placed."""
         self._is_whole = False
         """Whether every byte of the file is known to be right."""
 
@@ -196,22 +196,27 @@ class MappedArrays(PlacedArrays):
             self._verify(header, raw)
             self._placed.add(name)
 
-    def verify(self) -> None:
-        if not self._is_whole:
-            self._verify_rest()
+    def verify_rest(self) -> None:
+        """If any array has been read, verify all other bytes of the file too."""
+        if not self._is_whole and (self._verified or self._placed):
+            self._verify_unread()
             self._is_whole = True
 
-    def _verify_rest(self) -> None:
-        """Verify the unread arrays, and the padding. Its damage is harmless, but ``check`` would go on reporting it."""
-        end = _HEADER_AT + _FIXED.unpack_from(self._data[: _FIXED.size])[2]
-        for name, header in self._headers.items():
-            if name not in self._verified and name not in self._placed:
-                self._verify(header, self._part(name))
-            self._verify_padding(end, self._start + header.offset)
-            end = self._start + header.offset + header.size
-        self._verify_padding(end, len(self._data))
+    def _verify_unread(self) -> None:
+        for name in self._headers.keys() - self._verified.keys() - self._placed:
+            self._verify(self._headers[name], self._part(name))
+        self.verify_padding()
 
-    def _verify_padding(self, start: int, stop: int) -> None:
+    def verify_padding(self) -> None:
+        if self._is_whole or not isinstance(self._data, memoryview):
+            return
+        end = _HEADER_AT + _FIXED.unpack_from(self._data)[2]
+        for header in self._headers.values():
+            self._verify_zeros(end, self._start + header.offset)
+            end = self._start + header.offset + header.size
+        self._verify_zeros(end, len(self._data))
+
+    def _verify_zeros(self, start: int, stop: int) -> None:
         if start < stop and bytes(self._data[start:stop]) != bytes(stop - start):
             raise CorruptionError(f"{self._path} is damaged between its arrays.", file=self._path, offset_bytes=start)
 
@@ -258,13 +263,15 @@ class DecryptedArrays(MappedArrays):
         super().place(name, target, trusted)
         if not is_kept:
             self._verified.pop(name, None)
+            self._placed.add(name)
         if is_region(target):  # its owner takes it for mapped
             self._cipher.count(target)
 
     def trust(self) -> None:
         """Leave the arrays encrypted until they are needed."""
+        self._is_whole = True
 
-    def _verify_rest(self) -> None:
+    def _verify_unread(self) -> None:
         self._sealed.verify()
 
 

@@ -2,7 +2,8 @@
 
 A checkpoint is complete without them, so damage to one is never an error:
 
-- The first use of a file verifies all of it (``try_loading``). If that fails, the caller builds from the columns.
+- The first use of a file verifies it (``try_loading``). If that fails, the caller builds from the columns. The parts
+  that nothing reads are left to the next checkpoint, so that no search waits for them.
 - Whatever finds the damage calls ``report_damage``. That logs one line, and makes the open database write a checkpoint.
 - Checkpoints and their copies leave a damaged file out (``without_lost``). An older manifest may go on naming it.
 """
@@ -102,14 +103,14 @@ def report_damage(error: MemoraDBError) -> None:
 
 
 def try_loading(sections: Iterable[Section], load: Callable[[], object] = lambda: None) -> bool:
-    """Call ``load``, which reads only derived ``sections``, and verify the rest of their files.
+    """Call ``load``, which reads only derived ``sections``, and verify their padding too.
 
     Return False if there is damage, which is then reported.
     """
     try:
         load()
         for section in sections:
-            section.verify()
+            section.verify_padding()
     except CorruptionError as error:
         report_damage(error)
         return False

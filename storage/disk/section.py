@@ -29,10 +29,10 @@ class Section:
     file: DataFile | None = field(default=None, compare=False)
     """The file that already holds this section, if any, so that it need not be rewritten."""
 
-    def verify(self) -> None:
-        """Verify all of the section's file that no access has verified yet, or raise CorruptionError."""
+    def verify_padding(self) -> None:
+        """Run ``PlacedArrays.verify_padding`` if the section has a file."""
         if isinstance(self.arrays, PlacedArrays):
-            self.arrays.verify()
+            self.arrays.verify_padding()
 
 
 class PlacedArrays(Mapping[str, NDArray[Any]]):
@@ -46,8 +46,8 @@ class PlacedArrays(Mapping[str, NDArray[Any]]):
         """Load an array into ``target``, which has the same dtype and shape. Verify it unless ``trusted``."""
         raise NotImplementedError
 
-    def verify(self) -> None:
-        """Run ``Section.verify``."""
+    def verify_padding(self) -> None:
+        """Verify the bytes between the arrays, if that is cheap. Their damage is harmless, but ``check`` reports it."""
         raise NotImplementedError
 
 

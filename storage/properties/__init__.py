@@ -7,5 +7,5 @@ defines their physical representations and ``dictionary`` their string encoding.
 checkpoints by ``list_writer``, as ``extents`` of ``pieces``, and read back lazily by ``pieced``. ``vector_heap`` holds
 vectors and lists of floats. ``chunks`` writes typed values, and ``budget`` limits how much one checkpoint copies.
 ``string_order`` sorts the strings of a dictionary, and ``string_hashes`` finds their codes.
-Large updates are ``blocks``, and their old values ``old_blocks``.
+Large updates are ``blocks``, and their old values ``old_blocks``. ``remains`` patches columns for a salvage.
 """

@@ -151,7 +151,7 @@ class WrittenWords:
             first = first_rows(sections, first)[-1]
         self.streams.append(Stream.loaded(self._fields, newest, first))
         for section in newest:
-            section.verify()
+            section.verify_padding()
         self._unverified = list(chain(*earlier))
         self._newest_first = first
 

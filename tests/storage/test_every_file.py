@@ -266,6 +266,7 @@ def judge_without_writing(store, path, name):
 
 
 def judge_first_use(store, path, name, use, caplog):
+    """Return the number of logged lines, which is 0 if nothing has read the damaged bytes before they went."""
     expected = store.expected(use)
     caplog.clear()
     with store.open(path) as db:
@@ -275,13 +276,14 @@ def judge_first_use(store, path, name, use, caplog):
         db.storage.supervisor.run_due()
         assert not db.storage.background.current()
         answers = [rows(db, question) for question in store.questions]
-    assert (name in store.in_latest) <= len(caplog.messages) <= 1
-    assert all(name.removesuffix(".zst") in line for line in caplog.messages)
+    lines = caplog.messages
+    assert len(lines) <= 1 and all(name.removesuffix(".zst") in line for line in lines)
     assert check(str(path)).problems == []
     caplog.clear()
     with store.open(path) as db:
         assert [rows(db, question) for question in store.questions] == answers
     assert not caplog.messages
+    return len(lines)
 
 
 def judge_other(store, path, name):
@@ -425,15 +427,19 @@ def test_every_file(variant, stores, damaged, caplog):
 def test_each_use_may_be_the_first_to_find_a_flipped_bit(kind, use, stores, damaged, caplog):
     name = next(name for name in one_of_each_kind(stores(*VARIANTS[0])) if kind_of(name) == kind)
     with damaged(VARIANTS[0], name, flip_in_an_array, 0) as (store, path):
-        judge_first_use(store, path, name, use, caplog)
+        assert judge_first_use(store, path, name, use, caplog) == 1
 
 
 @pytest.mark.parametrize("name", ["text/index-N-N", "nodes/index-segment-N"])
 @pytest.mark.parametrize("variant", VARIANTS[:2], ids=["plain", "encrypted"])
-def test_first_use_also_repairs_the_bytes_that_it_has_no_use_for(variant, name, stores, damaged, caplog):
+def test_bytes_that_nothing_reads_are_verified_by_the_checkpoint_after_a_use(variant, name, stores, damaged, caplog):
+    def use(db, store):
+        searching(db, store)
+        db.checkpoint()
+
     name = next(file for file in one_of_each_kind(stores(*variant)) if kind_of(file) == name)
     with damaged(variant, name, flip_the_last_byte, 0) as (store, path):
-        judge_first_use(store, path, name, searching, caplog)
+        assert judge_first_use(store, path, name, use, caplog) == 1
 
 
 def test_a_salvage_recovers_what_the_other_files_hold_of_each_kind(stores, damaged):

@@ -59,7 +59,13 @@ def path(tmp_path):
     return tmp_path / "db"
 
 
-@pytest.mark.parametrize("damage", [flip, Path.unlink])
+def flip_the_padding(file):
+    content = file.read_bytes()
+    assert content.endswith(b"\0\0\0\0")
+    file.write_bytes(content[:-1] + b"\1")
+
+
+@pytest.mark.parametrize("damage", [flip, flip_the_padding, Path.unlink])
 @pytest.mark.parametrize("folder", ["text", "vectors"])
 def test_a_program_that_only_searches_leaves_the_index_repaired(path, folder, damage, caplog):
     damage(file := largest(path, folder))
