@@ -70,6 +70,7 @@ class GroupLog:
         "index",
         "lead",
         "restarted",
+        "skipped_to",
         "term",
         "time_us",
         "transaction",
@@ -89,6 +90,8 @@ class GroupLog:
         """Upper bound on how far an entry's sequence number exceeds its index."""
         self.restarted = 0
         """Index of the last checkpoint installed from another member, or 0 if there was none."""
+        self.skipped_to = 0
+        """The same if that checkpoint holds transactions. A cluster that is founded empty begins with one without."""
         self._base: Entry | None = None
         """The latest committed entry, or None if reading started after it."""
         self._pending: deque[Entry] = deque([(state.index, state.term, state.transaction, state.time_us, state.audit)])
@@ -127,6 +130,7 @@ class GroupLog:
         """Discard all entries and continue after ``entry``, which an installed checkpoint covers."""
         self.index, self.term, self.transaction, self.time_us, self.audit = entry
         self.restarted = self.committed = self.index
+        self.skipped_to = self.index if self.transaction else 0
         self.cuts += 1
         self._base = entry
         self._pending.clear()

@@ -101,7 +101,7 @@ def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported 
     replayed = Replay(store)
     try:
         for record in records or reader.records():
-            if log.restarted > start:
+            if log.skipped_to > start:
                 break
             count += 1
             if record.kind is RecordKind.CHANGESET and record.index > store.position:
@@ -114,8 +114,8 @@ def replay(store: GraphStore, reader: LogReader, where: str, records: _Reported 
             file=file,
             offset_bytes=offset,
         ) from error
-    if log.restarted > start:  # the log is a member's, which has received a checkpoint in place of the earlier entries
-        message = f"{where} goes on from a checkpoint at position {log.restarted}, whose manifest is missing."
+    if log.skipped_to > start:  # the log is a member's, which has received a checkpoint in place of earlier entries
+        message = f"{where} goes on from a checkpoint at position {log.skipped_to}, whose manifest is missing."
         raise CorruptionError(message, file=where)
     return count
 

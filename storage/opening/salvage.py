@@ -310,6 +310,8 @@ class _Salvage:
             if (0 if base is None else base.position) < installed:
                 continue  # the log has a gap before a checkpoint from another member
             run = self._run_from(uuid, base)
+            if run.reader.group().skipped_to > run.first:
+                continue  # the same, and that checkpoint is damaged
             if best is None or run.last > best.last:
                 best = run
         return best
@@ -329,7 +331,7 @@ class _Salvage:
     def _write_remains(self, uuid: str, broken: Manifest, damaged: set[str], beyond: int) -> _Run | None:
         """Write what is left of a checkpoint and the log after it to the target, if that goes ``beyond`` a position."""
         run = self._run_from(uuid, broken)
-        if run.last <= beyond:
+        if run.last <= beyond or run.reader.group().skipped_to > run.first:
             return None
         try:
             remains = Remains(self._vfs, self._source, broken, damaged)

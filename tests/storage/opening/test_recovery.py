@@ -10,6 +10,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
+from memoradb.storage.opening.salvage import salvage
 from tests.cluster.replicas import adding, values
 from tests.storage.workload import PATH, UUID, commit, open_engine
 
@@ -70,3 +71,7 @@ def test_a_log_that_goes_on_from_a_received_checkpoint_is_not_replayed_without_i
     killed.remove(f"{PATH}/metadata/{manifest_name(manifest.number)}")
     with pytest.raises(CorruptionError, match="checkpoint at position 3"):
         open_engine(killed)
+    damaged = vfs.copy()
+    damaged.remove(next(f"{PATH}/{file.path}" for file in received.files if file.section == "nodes/indexes"))
+    assert salvage(PATH, "/saved", damaged).lost_parts == ["the indexes and constraints"]
+    assert values(open_engine(damaged, path="/saved").snapshot()) == [0, 1, 2, *range(later)]
