@@ -203,8 +203,9 @@ class MappedArrays(PlacedArrays):
             self._is_whole = True
 
     def _verify_unread(self) -> None:
-        for name in self._headers.keys() - self._verified.keys() - self._placed:
-            self._verify(self._headers[name], self._part(name))
+        for name, header in self._headers.items():
+            if name not in self._verified and name not in self._placed:
+                self._verify(header, self._part(name))
         self.verify_padding()
 
     def verify_padding(self) -> None:

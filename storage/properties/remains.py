@@ -26,7 +26,7 @@ def patch_columns(folder: str, sections: dict[str, Section], lost: Collection[st
         if name.startswith(f"{folder}/properties-"):
             small.update(_small_columns(section))
     if f"{folder}/keys" in lost:
-        columns = [name for name in (*small, *sections) if name.startswith(f"{folder}/property-")]
+        columns = [name for name in (*sorted(small), *sections) if name.startswith(f"{folder}/property-")]
         top = max((int(name.split("-")[1]) + 1 for name in columns), default=0)
         sections[f"{folder}/keys"] = Section(f"{folder}/keys", {}, {"keys": [f"lost_{n}" for n in range(top)]})
         if top:
@@ -68,11 +68,16 @@ def _patch_column(name: str, sections: dict[str, Section], lost: set[str]) -> bo
     if BOUNDED not in head.metadata:
         return False
     table = ExtentTable()
-    for extent in read_extents(head, {part: Section(part, {}) for part in lost} | sections):
+    for extent in read_extents(head, _with_empty(lost, sections)):
         if extent.file.section.name not in lost:
             table.add(extent)
     sections[name] = Section(name, {**head.arrays, **table.arrays()}, head.metadata)
     return True
+
+
+def _with_empty(lost: Collection[str], sections: dict[str, Section]) -> dict[str, Section]:
+    """Add an empty section for each lost one, so that the names can be followed."""
+    return {name: Section(name, {}) for name in sorted(lost)} | sections
 
 
 def _drop_vectors(name: str, sections: dict[str, Section]) -> None:
@@ -121,5 +126,5 @@ def _fill_strings(head: Section, sections: dict[str, Section], lost: Collection[
 
 def _string_parts(prefix: str, sections: dict[str, Section], lost: Collection[str]) -> list[tuple[int, Section]]:
     """Return the intact parts of a dictionary, each with its first code."""
-    parts = consecutive({name: Section(name, {}) for name in lost} | sections, prefix)
+    parts = consecutive(_with_empty(lost, sections), prefix)
     return [(first, part) for first, part in zip(part_starts(parts, 0), parts, strict=False) if part.name not in lost]
