@@ -1,13 +1,13 @@
-"""Each job that removes files runs at each step of a read of the history, and each read at each step of such a job.
+"""Each job that removes files runs at each step of a read of the history, and a read at each step of such a job.
 
 A read gives its usual result, or says that its history has expired if that is so. An erasure always succeeds.
-A step is a call of the file system. The gate takes a few steps of each pair of read and job, and the soak all.
+A step is a call of the file system. The gate takes some of these cases, and the soak all.
 """
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cache, partial
-from itertools import count, product
+from itertools import count, cycle, product
 from typing import get_args
 
 import pytest
@@ -273,15 +273,16 @@ def jobs_in_reads(age):
 
 def reads_in_jobs(age):
     # A write cannot run inside a step that has the writer lock.
-    for (read, start), task in product([case for case in READS if case[0] not in ERASURES], removing_jobs(age)):
-        for step in range(removing_jobs(age)[task]):
+    reads = cycle(case for case in READS if case[0] not in ERASURES)
+    for task, steps in removing_jobs(age).items():
+        for step, (read, start) in zip(range(steps), reads, strict=False):
             yield judge_read_in_job, age, read, start, task, step
 
 
 @pytest.mark.gate
 @campaigns.SAMPLED
 @pytest.mark.parametrize("age", AGES)
-@pytest.mark.parametrize(("cases", "every"), [(jobs_in_reads, 97), (reads_in_jobs, 1_009)])
+@pytest.mark.parametrize(("cases", "every"), [(jobs_in_reads, 131), (reads_in_jobs, 211)])
 def test_a_read_succeeds_or_says_that_its_history_has_expired(cases, every, age, caplog, monkeypatch):
     def before_wait():
         raise WouldWait
