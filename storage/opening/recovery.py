@@ -46,11 +46,12 @@ def recover(
     try:
         replay(store, reader, f"{path}/log", records)
     except CorruptionError as error:
-        if damage is not None:  # with that checkpoint, this part of the log might not have been needed
-            raise damage from error
-        if min(segment_numbers(vfs.list(f"{path}/log")), default=0) > place.segment:
-            raise _lost_manifest(vfs, path, error) from error
-        raise
+        if min(segment_numbers(vfs.list(f"{path}/log")), default=0) > place.segment:  # that log may have expired
+            raise damage or _lost_manifest(vfs, path, error) from error
+        if damage is None:
+            raise
+        message = f"{error.message} The newest checkpoint cannot be used either: {damage.message}"
+        raise CorruptionError(message, file=error.file, offset_bytes=error.offset_bytes) from error
     if records is not None:
         records.finish()
     return store, reader, checkpoint
