@@ -392,6 +392,8 @@ class _Salvage:
             kept = self._write_log(run.reader.place if end is None else base.place, run.reader.sequence, uuid, kept)
         elif end is not None:
             self._copy_log(START if base is None else base.place, end)
+            # The start of a lost segment is the same place in the log as the end of the one before it.
+            kept = [replace(m, place=run.reader.place) if m.place.segment > end.header.number else m for m in kept]
         for manifest in kept:
             write_manifest(vfs, target, manifest)
         reader = run.reader

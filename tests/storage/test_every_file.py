@@ -442,6 +442,15 @@ def test_bytes_that_nothing_reads_are_verified_by_the_checkpoint_after_a_use(var
         assert judge_first_use(store, path, name, use, caplog) == 1
 
 
+@pytest.mark.parametrize("damage", DAMAGE)
+def test_each_segment_and_manifest_of_a_limited_history(damage, stores, damaged):
+    for name in stores(*VARIANTS[0]).files:
+        if name.startswith(("log/", "metadata/")):
+            with damaged(VARIANTS[0], name, damage, 0) as (store, path):
+                judge_salvage(store, path, name)
+                judge_other(store, path, name)
+
+
 def test_a_salvage_recovers_what_the_other_files_hold_of_each_kind(stores, damaged):
     for name in one_of_each_kind(stores(*VARIANTS[0])):
         if name.startswith(("nodes/", "edges/")) and not is_derived(name):
