@@ -41,6 +41,7 @@ class ImposedEmbedder:
         self._model: Model | None = None
         """Keeps the shared copy loaded while no database is open."""
         self._tried, self._works, self._closed = threading.Event(), threading.Event(), threading.Event()
+        self._works_or_closed = threading.Event()
 
     def start(self, wait_seconds: float) -> None:
         """Load the model in a thread that retries until it works, and wait a while for its first attempt."""
@@ -50,6 +51,7 @@ class ImposedEmbedder:
     def close(self) -> None:
         """Stop loading and choosing."""
         self._closed.set()
+        self._works_or_closed.set()
 
     @property
     def has_worked(self) -> bool:
@@ -84,6 +86,7 @@ class ImposedEmbedder:
             else:
                 self.error = None
                 self._works.set()
+                self._works_or_closed.set()
                 return
             finally:
                 self._tried.set()
@@ -104,7 +107,7 @@ class ImposedEmbedder:
         with suppress(DatabaseClosed):
             while not (self._closed.is_set() or self.is_chosen_in(chosen)):
                 chosen.storage.snapshot()  # raises once the database is closed
-                if self._works.wait(IDLE_SECONDS) and not self._choose(chosen):
+                if self._works_or_closed.wait(IDLE_SECONDS) and not self._choose(chosen):
                     self._closed.wait(pause)
                     pause = min(2 * pause, IDLE_SECONDS)
 
