@@ -3,6 +3,7 @@
 import gc
 import os
 import signal
+import sys
 import tarfile
 
 import pytest
@@ -73,6 +74,16 @@ def pytest_collection_finish() -> None:
     """Hide the modules and collected tests from the garbage collector, since they live until the end."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.fixture(autouse=True)
+def _end_pyiceberg_threads():
+    """PyIceberg keeps a pool of unnamed threads for the whole process, which would count as a leak."""
+    yield
+    module = sys.modules.get("pyiceberg.utils.concurrent")
+    if module and module.ExecutorFactory._instance:
+        module.ExecutorFactory._instance.shutdown()
+        module.ExecutorFactory._instance = None
 
 
 @pytest.fixture

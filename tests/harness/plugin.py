@@ -13,6 +13,7 @@ import pytest
 
 from .compiler import CompilerCheck
 from .costs import FileCosts, read_table
+from .leaks import LeakCheck
 from .processor_time import ProcessorTime, TimeByFile
 from .renewal import Renewal
 from .results import Record
@@ -39,6 +40,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "gate: runs in every run of CI, and in `make test` if tests/main.txt lists it")
     config.stash[COSTS] = read_table(config.rootpath)
     config.pluginmanager.register(CompilerCheck(), "compiler-check")
+    config.pluginmanager.register(LeakCheck(), "leaks")
     remembers = config.getoption("--remember") or config.getoption("--resume")
     if config.getoption("--compile-at-once"):
         if remembers:

@@ -24,11 +24,15 @@ SHOWN_SECONDS_MIN: Final = 1.0
 def used_seconds() -> float:
     """Return the processor time of this process and its descendants, whether they have ended or still run."""
     seconds = sum(os.times()[:4])
-    if _may_have_children():
-        for process in psutil.Process().children(recursive=True):
-            with suppress(psutil.Error):  # it has just ended
-                seconds += sum(process.cpu_times()[:4])
+    for process in descendants():
+        with suppress(psutil.Error):  # it has just ended
+            seconds += sum(process.cpu_times()[:4])
     return seconds
+
+
+def descendants() -> list[psutil.Process]:
+    """Return the children of this process, and theirs."""
+    return psutil.Process().children(recursive=True) if _may_have_children() else []
 
 
 def _may_have_children() -> bool:

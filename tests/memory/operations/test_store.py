@@ -256,6 +256,7 @@ def test_the_statements_of_a_batch_do_not_grow_with_it():
         with patch.object(Call, "rows", autospec=True, side_effect=Call.rows) as rows:
             db.memory.storeAll([{"content": f"{i} of {size}", "session": str(size)} for i in range(size)])
         counts.append(rows.call_count)
+    db.close()
     assert counts[0] == counts[1]
 
 

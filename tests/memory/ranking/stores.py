@@ -1,9 +1,11 @@
 """Stores that are written in plain MemQL, and their unrounded rankings."""
 
 from collections.abc import Collection, Sequence
+from contextlib import ExitStack
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
 from msgspec import Struct
 from msgspec.structs import asdict, replace
 
@@ -26,6 +28,7 @@ WRITES = (
     WITH m, r WHERE r.session IS NOT NULL MERGE (s:Session {id: m.session}) MERGE (m)-[:IN_SESSION]->(s)""",
     "MATCH (a:Memory), (b:Memory) WHERE b.after = a.key MERGE (a)-[:NEXT]->(b)",
 )
+_OPENED = ExitStack()
 
 
 class Memory(Struct, frozen=True):
@@ -44,11 +47,18 @@ class Memory(Struct, frozen=True):
 def stored(memories: Sequence[Memory], db: Any = None, gone: Collection[int] = ()) -> memoradb.Database:
     """Write memories to a database, by default a new one."""
     if db is None:
-        db = memoradb.open(None)
+        db = _OPENED.enter_context(memoradb.open(None))
         db.execute(SCHEMA[TEXT_INDEX])
     for text in WRITES:
         db.execute(text, {"rows": list(map(asdict, memories)), "gone": list(gone)})
     return db
+
+
+@pytest.fixture(autouse=True)
+def closing_stores():
+    """Close the databases that ``stored`` has opened, in each file that imports this."""
+    with _OPENED:
+        yield
 
 
 def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: Any = None, layer: Any = None):

@@ -7,7 +7,9 @@ from memoradb.core.temporal import DateTime
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.layer import MemoryLayer
-from tests.memory.ranking.stores import Memory, recall, stored
+from tests.memory.ranking.stores import Memory, closing_stores, recall, stored
+
+__all__ = ["closing_stores"]  # a fixture
 
 
 def said(*lines: str, speaker: str = "Ann", session: int | None = 1, first: int = 1, day: int = 0) -> list[Memory]:

@@ -18,7 +18,9 @@ from memoradb.memory.schema import SCHEMA, TEXT_INDEX
 from memoradb.memory.selecting.corpus import Corpus
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.passages import passages
-from tests.memory.ranking.stores import EVERYTHING, Memory, recall, stored
+from tests.memory.ranking.stores import EVERYTHING, Memory, closing_stores, recall, stored
+
+__all__ = ["closing_stores"]  # a fixture
 
 THINGS = "ski trip lake dog vet guitar lesson 東京 naïve parseDate".split()
 WORDS = (*THINGS, *"always yesterday June Ann the of not".split())

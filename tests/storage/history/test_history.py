@@ -459,6 +459,7 @@ def test_a_state_whose_undo_later_ones_used_up_is_made_again(monkeypatch: pytest
     for position in (3, 11, 3, 3):
         view = engine.history.at(position)
         assert view.property(Element.NODE, slots(7), "x").values() == [position - 1]
+    engine.close()
 
 
 def test_before_the_first_transaction_is_the_beginning_where_all_is_kept() -> None:

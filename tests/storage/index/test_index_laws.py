@@ -341,6 +341,7 @@ def test_a_commit_is_refused_exactly_where_its_final_state_breaks_a_constraint(s
             else:
                 commit()
         assert not breaks(engine.snapshot(), kind)
+    engine.close()
 
 
 def test_an_index_that_comes_with_changes_of_what_it_covers_holds_the_changed_values() -> None:
@@ -354,6 +355,7 @@ def test_an_index_that_comes_with_changes_of_what_it_covers_holds_the_changed_va
         transaction.commit()
     assert engine.snapshot().index_search("range", Keys((5,))).tolist() == [0]
     assert engine.snapshot().index_search("range", Keys((1,))).tolist() == []
+    engine.close()
 
 
 def test_long_texts_are_taken_in_by_portions(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -393,3 +395,4 @@ def test_readers_find_what_they_see_while_a_writer_goes_on() -> None:
     assert not failures
     for index in engine.store.indexes.values():
         assert index.verify(engine.store) == []
+    engine.close()
