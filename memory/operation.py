@@ -156,7 +156,6 @@ class Operation(Generic[P, R]):
         call = f"CALL memory.{self.name}({given})"
         self.returning = f"{call} YIELD {fields} RETURN {fields}"
         """The call with a ``RETURN``, to which further columns can be appended."""
-        # It names no columns, since a holder, server or leader of an earlier release has fewer.
         self.statement = call
         """The statement that every interface runs, with parameters from ``statement_parameters``."""
 

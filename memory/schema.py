@@ -26,7 +26,7 @@ The layer keeps these for itself:
 ``kept``                                Whether a machine kept it when another had erased it.
 ``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.
 ``lists``                               Its places in an instruction file, where it always has its ``heading``.
-``unprompted``                          Of a captured reply, for 0.3.0: that nobody typed a prompt.
+``unprompted``                          Of a reply that 0.9.0 or earlier captured: that nobody typed a prompt.
 ``inferred``                            The values that an upgrade has added, and that sync leaves out.
 ``distilled``, ``cued``                 The runs of the language model that wrote it, and that were asked for its cues.
 ``was_typed``                           Of a distilled preference or decision: that the user typed its quote.

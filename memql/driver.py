@@ -36,7 +36,6 @@ def result_of(
     logical, profile = physical.logical, context.profile
     writer = None if logical.read_only or context.commit is not None else context.writer
     before = Counters() if writer is None else writer.statement_counters()
-    endings = context.endings = None if writer is None else []
     context.step_sizes = physical.runs.step_sizes
     has_answer = False
     try:
@@ -45,8 +44,6 @@ def result_of(
             context.output_rows = output_rows(physical, long_values)
         pieces, count = _drain(physical, context, logical.columns, sum(long_values.values()))
         if writer is not None:
-            for ending in endings or ():
-                ending()
             writer.check_deletes()
             context.check()  # the last chance to cancel: a commit cannot be interrupted
         has_answer = True

@@ -61,17 +61,14 @@ HEADERS: Final = {
 
 
 _NEEDS_SPACES: Final = " (spaces need a newer server)"
-"""Added to a read level. An old server would ignore ``spaces``, and HTTP has no greeting that names its version."""
+"""A restricted client of 0.9.0 appends this to its read level."""
 
 
 def restricted(options: RequestOptions | None, spaces: Spaces | None) -> RequestOptions | None:
     """Return the options of a request that must stay within ``spaces``."""
     if spaces is None:
         return options
-    options = options or DEFAULT_OPTIONS
-    return msgspec.structs.replace(
-        options, read=options.read.removesuffix(_NEEDS_SPACES) + _NEEDS_SPACES, spaces=spaces
-    )
+    return msgspec.structs.replace(options or DEFAULT_OPTIONS, spaces=spaces)
 
 
 @lru_cache(maxsize=64)

@@ -104,6 +104,10 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
         (("core/hook_folder.py", name) for name in ("os", "time", "tempfile", "open", "urandom")),
         "Keeps the hook's notes beside a store; computes no database state.",
     ),
+    **dict.fromkeys(
+        (("core/atomic_write.py", name) for name in ("os", "open", "urandom")),
+        "Replaces files outside a store's data; computes no database state.",
+    ),
     ("core/keys.py", "os"): "Reads a user's key from the environment; computes no database state.",
     ("core/keys.py", "open"): "Reads that key from a file.",
     ("core/keys.py", "subprocess"): "Reads that key from a command.",

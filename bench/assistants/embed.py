@@ -48,7 +48,7 @@ def of_facts(model: CachedModel | None) -> dict[str, float]:
     for lines in languages:
         facts, questions = zip(*(line.split(" | ") for line in lines), strict=True)
         with memoradb.open(None, embedder=model) as database:
-            database.memory.storeAll([{"content": fact} for fact in facts])
+            database.memory.store_all([{"content": fact} for fact in facts])
             if model:
                 await_vectors(database)
             for ranks, asked in ((own, questions), (translated, english)):

@@ -60,8 +60,8 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
     chance, times = random.Random(7), {name: [] for name in (*STARTS, *TOOL_CALLS)}
     texts = sentences(chance, memories, 30)
     with tempfile.TemporaryDirectory() as folder, memoradb.open(folder) as database:
-        database.memory.storeAll([{"content": text, "session": str(n // 50)} for n, text in enumerate(texts)])
-        database.memory.storeAll([{"content": "Use pnpm, never npm"}, {"content": "TestRewind needs an author"}])
+        database.memory.store_all([{"content": text, "session": str(n // 50)} for n, text in enumerate(texts)])
+        database.memory.store_all([{"content": "Use pnpm, never npm"}, {"content": "TestRewind needs an author"}])
         for text in chance.sample(texts, 1 + prompts):
             prompt = f"Can you tell me about {' '.join(chance.sample(text.split(), 8))}?"
             for name in times:
@@ -103,7 +103,7 @@ def first_rows(entire_clone: str | None, kept: str | None = None, starts: int = 
         if not found:
             texts, store = sentences(random.Random(7), 10_000, 30), str(Path(temporary, "store"))
             with memoradb.open(store) as database:
-                database.memory.storeAll([{"content": text} for text in texts])
+                database.memory.store_all([{"content": text} for text in texts])
             yield from _first_hooks("10,000 memories", store, temporary, texts[:starts])
 
 

@@ -23,7 +23,7 @@ def rows(memories: int = 1_000, rounds: int = 9) -> Iterator[Row]:
     with tempfile.TemporaryDirectory() as held, tempfile.TemporaryDirectory() as free, memoradb.open(held) as database:
         with memoradb.open(free) as other:
             for store in (database, other):
-                store.memory.storeAll([{"content": text} for text in texts])
+                store.memory.store_all([{"content": text} for text in texts])
         recall = ["-c", SCRIPT, "memory", "recall", texts[0][:40], "--data"]
         starts = {f"{name} --help".strip(): ["-c", SCRIPT, *name.split(), "--help"] for name in HELPED}
         starts |= {"memory recall, store held": [*recall, held], "alone": [*recall, free]}

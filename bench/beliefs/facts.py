@@ -55,7 +55,7 @@ def closed(clone: Path) -> Iterator[Row]:
                 items.append({"content": f"{name} {line}", "valid_from": f"{start:04}", **triple})
                 true_ends.append(end)
     with memoradb.open() as db:
-        truth = dict(zip((stored.id for stored in db.memory.storeAll(items)), true_ends, strict=True))
+        truth = dict(zip((stored.id for stored in db.memory.store_all(items)), true_ends, strict=True))
         ended = "MATCH (m:Fact), (n:Memory {id: m.ended_by}) WHERE m.object <> n.object RETURN m.id, m.valid_to.year"
         is_wrong = Counter(truth[id] and truth[id] > year for id, year in db.execute(ended).rows)
     judged = is_wrong[True] + is_wrong[False]
@@ -80,7 +80,7 @@ def costs(memories: int) -> Iterator[Row]:
     with tempfile.TemporaryDirectory() as folder, memoradb.open(folder, clock=clock) as db:
         for first in range(0, memories, 5_000):
             numbers = range(first, min(memories, first + 5_000))
-            db.memory.storeAll([_move(n // 5, chance.randrange(999), str(2000 + n % 5)) for n in numbers])
+            db.memory.store_all([_move(n // 5, chance.randrange(999), str(2000 + n % 5)) for n in numbers])
         db.memory.forget(db.memory.store(**_move(0, 999)).id)  # so that `store` looks for retracted claims
         db.checkpoint()
         stores, moments, movers = [], [], [chance.randrange(people) for _ in range(300)]
@@ -107,7 +107,7 @@ def one_subject(count: int) -> Iterator[Row]:
         days = Random(7).sample(range(300 * 300), count + 50)
         items = [_move(0, day, f"{1700 + day // 300}-{1 + day % 300:03}") for day in days]
         with memoradb.open() as db:
-            together = _ms(partial(db.memory.storeAll, items[:count]))
+            together = _ms(partial(db.memory.store_all, items[:count]))
             return together, statistics.median(_ms(partial(db.memory.store, **item)) for item in items[count:])
 
     for name, many, few in zip(("store all", "store one more"), measure(count), measure(count // 10), strict=True):

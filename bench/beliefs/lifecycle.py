@@ -27,7 +27,7 @@ def rows(given: argparse.Namespace) -> Iterator[Row]:
         messages, clock = conversation.messages, ManualClock(0)
         with memoradb.open(None, clock=clock) as db:
             items = [{"content": m.text, "speaker": m.speaker, "session": m.session, "at": m.at} for m in messages]
-            names = {one.id: m.id for one, m in zip(db.memory.storeAll(items), messages, strict=True)}
+            names = {one.id: m.id for one, m in zip(db.memory.store_all(items), messages, strict=True)}
             newest = db.memory.statistics().newest
             assert newest is not None
             clock.advance(newest.utc_ns())

@@ -35,7 +35,7 @@ def fill(db: memoradb.Database, count: int, chance: random.Random) -> tuple[list
                 item["based_on"] = chance.sample(ids[-BATCH:], 3)
             else:
                 item["episode"] = f"What was said in episode {i}"
-        ids += [stored.id for stored in db.memory.storeAll(items)]
+        ids += [stored.id for stored in db.memory.store_all(items)]
     return ids, [ids[i] for i in decisions]
 
 
@@ -60,7 +60,7 @@ def rows(given: argparse.Namespace) -> Iterator[Row]:
         yield timed("impact, of any memory", memory.impact, chance.choices(ids, k=300), 0.4)
         yield timed("stale", memory.stale, [None] * 30, 4.5)
         yield timed("stale, by the last ten days", memory.stale, [now - timedelta(10)] * 30, 4.5)
-        memory.markChecked(decisions)
+        memory.mark_checked(decisions)
         yield timed("stale, after all were checked", memory.stale, [None] * 30, 4.5)
         unrelated = (memory.store(f"Later memory {i}") and None for i in range(30))
         yield timed("the same, after each new memory", memory.stale, unrelated, 4.5)

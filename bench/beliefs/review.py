@@ -39,7 +39,7 @@ NEAR_BEST = 0.8
 
 
 def store(memory: Memory, texts: Iterable[str], space: str | None = None) -> list[str]:
-    return [stored.id for stored in memory.storeAll([{"content": text, "space": space} for text in texts])]
+    return [stored.id for stored in memory.store_all([{"content": text, "space": space} for text in texts])]
 
 
 def changes() -> Iterator[Row]:
@@ -47,7 +47,7 @@ def changes() -> Iterator[Row]:
     with memoradb.open() as db:
         for side in (2, 3):  # a time of its own keeps each pair apart
             items = [{"content": case[side], "at": datetime.fromtimestamp(n, UTC)} for n, case in enumerate(cases)]
-            stored = db.memory.storeAll(items)
+            stored = db.memory.store_all(items)
     same = [case[4] for case, one in zip(cases, stored, strict=True) if one.status == "reinforced"]
     yield Row("harmless changes recognised, of 10,000", sum(same) / 100, 99.9, "target", "%")
     yield Row("texts of another meaning merged, of 10,000", same.count(False), 0, "target", "texts")
@@ -62,7 +62,7 @@ def updates(others: list[str], name: str) -> Iterator[Row]:
     cases = [line.split("\t")[1:] for line in (DATA / "updates.tsv").read_text("utf-8").splitlines()[1:]]
     with memoradb.open() as db:
         ids = store(db.memory, [*(old for old, _ in cases), *dict.fromkeys(others)][:10_000])
-        answers = db.memory.storeAll([{"content": new} for _, new in cases], similar=True)
+        answers = db.memory.store_all([{"content": new} for _, new in cases], similar=True)
     found = [any(one.id == id for one in answer.similar) for id, answer in zip(ids, answers, strict=False)]
     return shares(f"old memory among three similar, in 10,000 {name}", found, 95)
 
@@ -81,7 +81,7 @@ def refutations(claims: list[list[str]]) -> Iterator[Row]:
     refuted = claims[: round((len(claims) - known) * REFUTING / (1 - REFUTING))]
     with memoradb.open() as db:
         old = store(db.memory, (claim for claim, _ in claims[:known]))
-        db.memory.keepAll(max(old))
+        db.memory.keep_all(max(old))
         store(db.memory, (claim for claim, _ in claims[known:]))
         true = set(zip(old, store(db.memory, (refutation for _, refutation in refuted)), strict=False))
         asked = proposed(db.memory)["contradiction"]
@@ -94,7 +94,7 @@ def false_alarms(people: list[list[str]]) -> Iterator[Row]:
     """Give each person a space. The statements have no labels, so every proposal counts as false."""
     items = [{"content": text, "space": str(person)} for person, said in enumerate(people) for text in said][:15_000]
     with memoradb.open() as db:
-        db.memory.storeAll(items)
+        db.memory.store_all(items)
         for kind, asked in proposed(db.memory).items():
             yield Row(f"{kind}s per 1,000 personal statements", 1_000 * len(asked) / len(items), 1, "target", "cases")
 

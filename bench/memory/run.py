@@ -52,7 +52,7 @@ class Store:
             {"content": m.text, "speaker": m.speaker or None, "session": m.session, "at": m.at, "about": m.about}
             for m in messages
         ]
-        stored = self.database.memory.storeAll(items)
+        stored = self.database.memory.store_all(items)
         if embedder:
             await_vectors(self.database)
         self.messages = {one.id: message.id for one, message in zip(stored, messages, strict=True)}
@@ -180,7 +180,7 @@ def costs(memories: int) -> list[Row]:
     with tempfile.TemporaryDirectory() as folder, memoradb.open(folder) as database:
         for start in range(0, memories, 1_000):
             items = [{"content": text, "session": str(start)} for text in texts[start : min(start + 1_000, memories)]]
-            database.memory.storeAll(items)
+            database.memory.store_all(items)
         asked = [" ".join(chance.sample(text.split(), 5)) for text in texts[:200]]
         database.memory.recall(asked[0])
         reference = processor_ms(lambda _: calibration(), asked)

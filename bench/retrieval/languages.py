@@ -48,7 +48,7 @@ def by_index(language: str, pairs: dict[str, str]) -> float:
 
 def by_recall(pairs: dict[str, str]) -> float:
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": sentence} for sentence in pairs])
+        db.memory.store_all([{"content": sentence} for sentence in pairs])
         return _share(pairs, lambda question: [found.content for found in db.memory.recall(question, limit=1)])
 
 

@@ -120,7 +120,7 @@ def store(stores: Stores, count: int) -> Iterator[Figure]:
             await_quiet()
             start = (2 + similar) * count
             rates = {peer: _rates(write, start) for peer, write in peers.items()}
-            rates[OURS] = _rates(partial(db.memory.storeAll, similar=similar), start, lambda: await_vectors(db))
+            rates[OURS] = _rates(partial(db.memory.store_all, similar=similar), start, lambda: await_vectors(db))
             name = f"`storeAll` {'with' if similar else 'without'} `similar`"
             for i, how in enumerate(("", ", elapsed until embedded")):
                 yield _compared(name + how, {who: rate[i] for who, rate in rates.items()}, "per s", target)

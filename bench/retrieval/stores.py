@@ -101,7 +101,7 @@ def _use(db: Any, count: int, embedded: bool) -> dict[str, list[float]]:
     waits, stalls = [], []
     for batch in batches(count, max(BATCH_MIN, count // WRITES)):
         started, used = time.perf_counter(), time.thread_time()
-        db.memory.storeAll(batch)
+        db.memory.store_all(batch)
         waits.append(time.perf_counter() - started)
         stalls.append(waits[-1] - (time.thread_time() - used))
     if embedded:

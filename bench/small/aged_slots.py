@@ -37,8 +37,8 @@ def plant_out_of_order(database: memoradb.Database, pairs: int) -> None:
     table = database.storage.store.nodes
     swapped = type(table)()
     swapped.append(np.arange(2 * pairs) ^ 1)
-    (section,) = swapped.dump("ids", swapped.count, is_split=False)
-    table.load({"ids": section}, "ids", table.next_id, table.dead)
+    sections = {section.name: section for section in swapped.dump("ids", swapped.count)}
+    table.load(sections, "ids", table.next_id, table.dead)
 
 
 def _commits(path: Path) -> float:

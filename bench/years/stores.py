@@ -63,5 +63,5 @@ def fill(store: Path, sessions: int, source: Iterator[Turn]) -> None:
                 items.append(shared | {"content": turn.prompt, "speaker": "user", "at": at})
                 items.append(shared | {"content": turn.reply, "speaker": "assistant", "at": at})
             if session % SESSIONS_A_COMMIT == 0 or session == sessions:
-                database.memory.storeAll(items)
+                database.memory.store_all(items)
                 items = []

@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from memoradb.consensus.raft.membership import Change, MemberStep, Operation
+from memoradb.consensus.raft.messages import OLDEST_FORMAT
 from memoradb.core.errors import ConsensusError
+from memoradb.core.version import __version__
 
 from ..roster import Listing, Roster
 from .messages import Command, Outcome
@@ -25,6 +27,11 @@ if TYPE_CHECKING:
 
 def too_old(format: int, roster: Roster) -> str:
     """Explain why a member that understands ``format`` cannot take part; empty if it can."""
+    if format < OLDEST_FORMAT:
+        return (
+            f"A member that understands only format {format} cannot run beside MemoraDB {__version__}. "
+            "Upgrade a cluster one release at a time, or stop all members and upgrade each of them."
+        )
     if format >= roster.format or not roster.members:
         return ""
     return f"The cluster uses format {roster.format}, but this member understands only {format}. Upgrade it."
@@ -66,8 +73,10 @@ class Leader:
         return self._remove(number)
 
     def tend(self) -> None:
-        """Record new addresses, and promote learners that have caught up."""
+        """Record new addresses, promote learners that have caught up, and raise a format that no peer needs."""
         status, roster = self.status, self.roster
+        if roster.format < OLDEST_FORMAT:  # all peers have it, and a member that went back would misread the log
+            self._propose(Operation.UPDATE, status.leader, replace(roster, format=OLDEST_FORMAT))
         for number, listing in roster.members.items():
             contact = status.reports[number].condition.contact if number in status.reports else None
             if contact and contact != listing.contact:

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.consensus.codec import Note
+from memoradb.consensus.codec import Note, PeerMessage
 from memoradb.core.clock import Clock
 
 from .clocks import Clocks
@@ -54,6 +54,17 @@ class _Pending(Struct):
 
 
 _decode = msgspec.msgpack.Decoder(Report | _Order | _Reply).decode
+
+
+def reported_format(message: PeerMessage) -> int:
+    """Return the newest format that the sender of a report understands, or 0 for any other message."""
+    if not isinstance(message, Note):
+        return 0
+    try:
+        report = _decode(message.data)
+    except (msgspec.MsgspecError, ValueError):
+        return 0
+    return report.condition.contact.format if isinstance(report, Report) and report.condition.contact else 0
 
 
 class Management:

@@ -38,6 +38,8 @@ class Hello(Struct, frozen=True, tag=1):
 
     address: str
     incarnation: str
+    format: int = 0
+    """The newest format that it understands. A member of 0.9.0 or earlier says that only in its reports."""
 
 
 class Refusal(Struct, frozen=True, tag=2):
@@ -112,7 +114,7 @@ class Connection(Stream):
         if kind == MESSAGE and self.hello is not None and not self.is_dialled:
             if message.sender != self.number or message.to != network.number:
                 raise AuthenticationError(f"It sent a message from member {message.sender} to member {message.to}.")
-            network.owner.receive(message)
+            network.receive(self, message)
         elif isinstance(message, Ping) and self.hello is not None:
             if self.is_dialled:
                 self.round_trip = monotonic() - message.sent_at

@@ -8,7 +8,7 @@ externally and reported through ``RaftCore.wake``.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from . import read_index
 from .messages import FORMAT, AppendReply, Heartbeat, HeartbeatReply
@@ -18,10 +18,6 @@ from .replication import send_append
 
 if TYPE_CHECKING:
     from .core import RaftCore
-
-QUIET_FORMAT: Final = 2
-"""The first message format with quiescence. A member that runs with ``--cluster-format 1`` would
-mistake a quiet leader for a failed one."""
 
 
 def send(core: RaftCore) -> None:
@@ -43,10 +39,7 @@ def _can_quiesce(core: RaftCore) -> bool:
         core.clock - core.busy_since >= core.config.quiet_ticks
         and log.applied == log.committed == last
         and not (core.rounds.waiting or core.rounds.early or core.transferee or core.configuration.is_joint)
-        and all(
-            p.is_active and p.flow is Flow.REPLICATE and p.match_index == last and p.format >= QUIET_FORMAT
-            for _, p in core.followers
-        )
+        and all(p.is_active and p.flow is Flow.REPLICATE and p.match_index == last for _, p in core.followers)
     )
 
 
@@ -72,7 +65,7 @@ def on_reply(core: RaftCore, reply: HeartbeatReply) -> None:
     progress = core.progress[reply.sender]
     progress.is_active = True
     progress.is_paused = False
-    progress.format, progress.is_reluctant = reply.format, reply.is_reluctant
+    progress.is_reluctant = reply.is_reluctant
     if progress.match_index < core.log.last_index or progress.flow is Flow.PROBE:
         send_append(core, reply.sender, progress)
     read_index.on_round(core, reply.sender, reply.round)

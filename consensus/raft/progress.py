@@ -26,7 +26,6 @@ class Progress:
         "_window_bytes",
         "_window_messages",
         "flow",
-        "format",
         "is_active",
         "is_paused",
         "is_reluctant",
@@ -58,8 +57,6 @@ class Progress:
         """Number of election timeouts since the snapshot transfer last made progress."""
         self.sent_commit = 0
         """The highest commit index sent to the member."""
-        self.format = 1
-        """The latest message format that the member supports."""
         self.is_reluctant = False
         """Whether the member would be a poor leader now."""
         self.losses = 0

@@ -18,7 +18,7 @@ import msgspec
 
 from memoradb.consensus.raft.events import Event
 from memoradb.consensus.raft.membership import Configuration
-from memoradb.consensus.raft.messages import FORMAT
+from memoradb.consensus.raft.messages import FORMAT, OLDEST_FORMAT
 from memoradb.consensus.raft.ready import Role
 from memoradb.core.errors import ConsensusError
 
@@ -89,14 +89,10 @@ class Cluster:
     def _add(self, id: int, begins: Configuration | None) -> None:
         scenario = self.scenario
         host: Host = StorageHost(self, id, begins) if scenario.storage else MemoryHost(begins, scenario.compact)
-        config = scenario.config
-        is_older = id <= scenario.older
-        if is_older:
-            config = msgspec.structs.replace(config, pre_vote=False)
         observer = self._mark if self._recorder is None else self._recorder.observer(id, self._mark)
         schedule, network, watch = self.schedule, self.network, self.watch
-        node = self.nodes[id] = Node(id, scenario.seed, config, host, schedule, network, watch, observer)
-        node.format = 1 if is_older else FORMAT
+        node = self.nodes[id] = Node(id, scenario.seed, scenario.config, host, schedule, network, watch, observer)
+        node.format = OLDEST_FORMAT if id <= scenario.older else FORMAT
         node.start()
 
     def _mark(self, event: Event, *_: object) -> None:
@@ -193,7 +189,7 @@ class Cluster:
         """Return whether the group survives a loss of data on this node's disk.
 
         In every voter set that may be in effect, a majority must stay intact, so that any election quorum includes a
-        holder of each committed entry. All nodes must also use the message format that can report data loss.
+        holder of each committed entry.
         """
         newest = max((node for node in self.nodes.values() if node.life), key=lambda node: node.member.core.log.applied)
         members = (newest, *(self.nodes[member] for member in newest.member.core.configuration.members))
@@ -202,8 +198,7 @@ class Cluster:
         known = {configuration for node in members for configuration in _believable(node)}
         halves = {half for configuration in known for half in (configuration.voters, configuration.outgoing)}
         halves.add(self.operator.next.voters)
-        is_known = all(node.format == FORMAT for node in self.nodes.values())
-        return id not in self._gone and is_known and all(self.has_whole_majority(voters, but=id) for voters in halves)
+        return id not in self._gone and all(self.has_whole_majority(voters, but=id) for voters in halves)
 
     def has_whole_majority(self, voters: tuple[int, ...], but: int = 0) -> bool:
         """Return whether the intact voters other than ``but`` form a majority."""

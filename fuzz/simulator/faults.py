@@ -237,7 +237,7 @@ def upgrade(cluster: Cluster, fault: Fault) -> Callable[[], None]:
     """Shut a node down cleanly, and restart it with the current software version."""
     (id,) = fault.nodes
     cluster.stop(id, 1.0)
-    cluster.nodes[id].format, cluster.nodes[id].config = FORMAT, cluster.scenario.config
+    cluster.nodes[id].format = FORMAT
     return lambda: cluster.start(id)
 
 

@@ -66,9 +66,7 @@ class Node:
         """Whether the Raft member's process runs."""
         self.is_paused = False
         self.format = FORMAT
-        """The newest message format that this node's software supports."""
-        self.agreed_format = FORMAT
-        """The newest message format that its roster allows."""
+        """The newest format that this node's software supports."""
         self.life = 0
         """The number of times this node was started."""
         self.events = 0

@@ -41,7 +41,7 @@ class Scenario(msgspec.Struct, frozen=True):
     """The number of applied entries between log compactions."""
     config: Config = Config()
     older: int = 0
-    """The number of nodes that start on an older version, with the first message format and without pre-vote."""
+    """The number of nodes that start with the format of the last release."""
     faults: tuple[Fault, ...] = ()
     weather: tuple[float, float] = (0.0, 0.0)
     """The baseline probabilities of message loss and duplication."""

@@ -28,7 +28,6 @@ from ..graph.facts import Fact, Settled, Told, hold
 from ..graph.metadata import members_of
 from ..graph.names import names_by_space
 from ..graph.predicates import predicate_name
-from ..graph.projects import reach_to_store
 from ..graph.separating import make_schema_of_spaces
 from ..graph.writes import Node, Writes
 from ..inputs import Item
@@ -440,7 +439,7 @@ class _Storing:
         reach = reach_of(project, item.get(REACH), item.get("space"))
         if reach.stored() is None and not item.get("space"):
             reach = Reach(Extent.PROJECT, project, folder_of(project, is_local=self._call.context.caller.is_local))
-        return reach_to_store(self._call, reach)
+        return reach.stored()
 
     def _create(self, stored: Stored, item: Item, key: str) -> None:
         subject = item.get("subject")

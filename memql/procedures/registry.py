@@ -210,13 +210,6 @@ class Procedure(Struct, frozen=True):
         except (MemQLError, ConstraintError, LimitError):
             return None  # single calls tell which row fails first, if any does
 
-    def at_statement_end(self, work: Callable[[], None], context: Context) -> None:
-        """Do more of this procedure's work after the rest of the statement; at once, if that commits in parts."""
-        if context.endings is None:
-            work()
-        else:
-            context.endings.append(lambda: self._as_running(lambda *_: work(), (), context))
-
     def _as_running(self, run: Callable[[Any, Context], _T], arguments: Sequence[Any], context: Context) -> _T:
         """Call ``run`` while nested statements count as this procedure's."""
         if context.engine is None:

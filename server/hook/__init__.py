@@ -31,4 +31,4 @@ PROBE = "MemoraDBDoctor"
 DELIVERY_MS = 50
 """Time kept for the reply to reach the hook. What is ready later goes with the next event."""
 SENDS_RECEIPT, RECEIPT = "receipt", b"!"
-"""The option by which the hook promises a receipt, and the byte that it sends once it has written the text."""
+"""The byte that the hook sends once it has written the text. A holder of 0.9.0 awaits it only after the option."""

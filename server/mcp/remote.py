@@ -17,8 +17,6 @@ from memoradb.core.errors import MemoraDBError
 
 from ..client.assistant import Remote
 from .app import Context, Handlers, conversation_of, resource_result, server_of
-from .arguments import as_meant
-from .calls import find
 from .catalogue import REMIND
 from .relay import Client
 from .replies import error_text
@@ -49,9 +47,9 @@ class RemoteHandlers(Handlers):
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
         try:
-            # The forms are read where they were listed, since a server of an earlier release does not know them.
-            arguments = as_meant(find(self._callable, params.name).input_schema, params.arguments)
-            answer = await self._ask(context, "tool", params.name, arguments, conversation=conversation_of(params))
+            answer = await self._ask(
+                context, "tool", params.name, params.arguments, conversation=conversation_of(params)
+            )
         except MemoraDBError as error:
             if params.name != REMIND.name:
                 return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)

@@ -23,6 +23,7 @@ from memoradb.memory.functions import register_functions
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.format_policy import UNCHANGED_FORMAT
 from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.transactions.sequencer import MemorySequencer
@@ -35,7 +36,7 @@ class Follower:
     """A read-only engine on a directory that another process writes."""
 
     def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
-        self.engine = Engine(GraphStore(uuid), MemorySequencer(), vfs, path)
+        self.engine = Engine(GraphStore(uuid), MemorySequencer(), vfs, UNCHANGED_FORMAT, path)
         self._records = LogRecords(vfs, path, uuid)
         self._checkpoint = -1
 

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from ..disk.derived import is_derived, search_index_of
 from ..disk.vfs import Vfs, unless_in_use
 from ..merge_policy import ENTRIES
-from .manifest import FORMAT, read_manifest, write_manifest
+from .manifest import read_manifest, write_manifest
 from .thinning import Summary
 
 
@@ -44,8 +44,6 @@ def drop_outgrown_indexes(vfs: Vfs, directory: str, old: Summary, newest: Summar
     if not (outgrown := outgrown_indexes(old, newest)):
         return False
     manifest = read_manifest(vfs, directory, old.number)
-    if manifest.format != FORMAT:  # a member of an earlier release may still fetch it
-        return False
     files = [file for file in manifest.files if _index_of(file.path) not in outgrown]
     with unless_in_use():
         write_manifest(vfs, directory, replace(manifest, files=files))

@@ -11,5 +11,5 @@ def other_format(path: str, found: Any, known: int) -> ForeignDirectory:
     """Build the error for a file whose format version is ``found`` instead of ``known``."""
     return ForeignDirectory(
         f"{path} has format {found}; this version of MemoraDB reads {known}.",
-        hint="Open it with the version that wrote it.",
+        hint="Upgrade MemoraDB here, or open it with the version that wrote it.",
     )

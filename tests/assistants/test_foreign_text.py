@@ -248,13 +248,6 @@ def test_a_holder_of_the_last_release_takes_an_import(tmp_path):
         ]
 
 
-def test_the_client_of_an_earlier_release_imports_into_a_holder_of_today(place, old):
-    command = [sys.executable, "-m", "memoradb", "memory", "import", str(old / "files"), "--data", place.store]
-    subprocess.run(command, env=release_environment(RELEASE_0_3), check=True, capture_output=True)
-    found = kinds(place.db)
-    assert found.pop("own") == "notes" and set(found.values()) == {"clipping"}
-
-
 NEW_STORE = """
 import sys, memoradb
 from memoradb.exchange.importing import import_source

@@ -26,10 +26,10 @@ def test_what_one_command_stores_another_one_lists(tmp_path: Path) -> None:
 
 
 def test_items_are_json_objects(tmp_path: Path) -> None:
-    memoradb("memory", "storeAll", '{"content": "[note] {1}"}', '{"content": "b", "type": "fact"}', "--data", tmp_path)
+    memoradb("memory", "store-all", '{"content": "[note] {1}"}', '{"content": "b", "type": "fact"}', "--data", tmp_path)
     listed = memoradb("memory", "recent", "--data", tmp_path, "--format", "json").stdout.splitlines()
     assert {json.loads(line)["content"] for line in listed} == {"[note] {1}", "b"}
-    refused = memoradb("memory", "storeAll", "b", "--data", tmp_path)
+    refused = memoradb("memory", "store-all", "b", "--data", tmp_path)
     assert refused.exit_code == 2 and "'b' is not a JSON object" in refused.stderr
 
 
@@ -64,8 +64,8 @@ def test_memories_fit_a_terminal(capsys, monkeypatch) -> None:
 
 def test_the_policy_moves_with_an_export_and_cases_are_decided_in_the_terminal(tmp_path: Path) -> None:
     first, second = ("--data", tmp_path / "first"), ("--data", tmp_path / "second")
-    memoradb("memory", "setPolicy", "--proposed", *first)
-    memoradb("memory", "storeAll", '{"content": "Ada lives in Bonn"}', '{"content": "Ada lives in Rome"}', *first)
+    memoradb("memory", "set-policy", "--proposed", *first)
+    memoradb("memory", "store-all", '{"content": "Ada lives in Bonn"}', '{"content": "Ada lives in Rome"}', *first)
     assert "pending" in memoradb("memory", "store", "Bo rows", "--proposed", *first).stdout
     memoradb("memory", "export", tmp_path / "all.jsonl", *first)
     memoradb("memory", "import", tmp_path / "all.jsonl", *second)

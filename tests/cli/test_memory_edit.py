@@ -21,7 +21,7 @@ TEXTS = ["Ada lives in Paris", "Bo rows"]
 def db(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     with open_database(tmp_path / "data", durability="relaxed") as db:
-        db.memory.storeAll([{"content": t, "at": f"2020-0{n}-01", "about": "X"} for n, t in enumerate(TEXTS, 1)])
+        db.memory.store_all([{"content": t, "at": f"2020-0{n}-01", "about": "X"} for n, t in enumerate(TEXTS, 1)])
         yield db
 
 

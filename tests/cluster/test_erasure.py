@@ -10,7 +10,7 @@ from memoradb.cluster.local import LocalCluster
 from memoradb.consensus.raft.membership import Change
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import lift
-from memoradb.core.errors import BackupError, MemoraDBError, StorageError
+from memoradb.core.errors import BackupError, StorageError
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.erasure.receipts import Erasure
 from memoradb.storage.opening.check import check
@@ -296,13 +296,6 @@ def test_real_members_wait_for_one_that_is_down_and_for_each_others_backups(tmp_
         memoradb.Backup(tmp_path / "vault").restore(tmp_path / "restored")
         with memoradb.open(tmp_path / "restored") as db:
             assert db.execute("MATCH (n) RETURN labels(n)").value() == ["Other"]
-
-
-def test_erasing_is_refused_before_finalize(tmp_path: Path) -> None:
-    with LocalCluster(tmp_path, size=1, port=free_port, format=2) as cluster, memoradb.open(cluster[1].data) as db:
-        db.execute("CREATE (:Secret)")
-        with pytest.raises(MemoraDBError, match="finalize"):
-            db.execute(ERASE)
 
 
 def test_recorded_questions_go_on_every_member(tmp_path: Path) -> None:

@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import (
-    FORMAT,
     AppendEntries,
     AppendReply,
     Entry,
@@ -78,25 +77,6 @@ def test_a_message_arrives_as_it_was_said(message: PeerMessage) -> None:
 @given(MESSAGES)
 def test_each_kind_keeps_its_number(message: PeerMessage) -> None:
     assert msgspec.msgpack.decode(encode(message))[0] == NUMBERS[type(message)]
-
-
-@given(MESSAGES)
-def test_an_older_member_is_told_what_it_understands(message: PeerMessage) -> None:
-    """The newer trailing fields are omitted, and the others keep their meaning."""
-    newest = msgspec.msgpack.decode(encode(message, FORMAT))
-    older = msgspec.msgpack.decode(encode(message, 1))
-    assert older == newest[: len(older)]
-    heard = decode(encode(message, 1))
-    assert type(heard) is type(message)
-    for name in message.__struct_fields__[: len(older) - 1]:
-        assert getattr(heard, name) == getattr(message, name)
-
-
-def test_what_an_older_member_does_not_say_has_a_harmless_default() -> None:
-    """The defaults mean no data loss, no confirmed recovery and no quiescence."""
-    assert decode(encode(Heartbeat(1, 2, 3, 4, 5, True, 6), 1)) == Heartbeat(1, 2, 3, 4, 5)
-    assert decode(encode(HeartbeatReply(1, 2, 3, 4, 2), 1)) == HeartbeatReply(1, 2, 3, 4, 1)
-    assert decode(encode(AppendReply(1, 2, 3, 4, True, 5, 6, 7), 1)) == AppendReply(1, 2, 3, 4, True, 5, 6)
 
 
 @given(MESSAGES)

@@ -42,8 +42,6 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-import pytest
-
 import memoradb
 from memoradb import Database, Result
 from memoradb.core.clock import ManualClock
@@ -107,7 +105,6 @@ class PageRun:
         self._database: Database | None = None
         self._directories = 0
         self._compared = True
-        self._forbids_own_writes = True
 
     def __enter__(self) -> PageRun:
         return self
@@ -159,15 +156,6 @@ class PageRun:
             case _:
                 return Outcome(self._as_written(self._bash(block)), compared=self._compared)
 
-    def run_with_own_write(self, block: Block) -> Outcome:
-        """Run an example that writes through ``db`` inside a transaction, and check that it is warned of that."""
-        self._forbids_own_writes = False
-        try:
-            with pytest.warns(memoradb.TransactionWarning):
-                return self.run(block)
-        finally:
-            self._forbids_own_writes = True
-
     def _begin(self, name: str) -> None:
         self._end()
         self._parameters = {}
@@ -218,8 +206,7 @@ class PageRun:
         code = compile(self._with_ports(block.text), f"{self._page.path.name}:{block.start + 1}", "exec")
         try:
             with contextlib.redirect_stdout(printed), warnings.catch_warnings():
-                if self._forbids_own_writes:
-                    warnings.simplefilter("error", memoradb.TransactionWarning)
+                warnings.simplefilter("error", memoradb.TransactionWarning)
                 exec(code, self._namespace)
         except Exception as error:
             raise ExampleError(f"the example raises {type(error).__name__}: {error}") from error

@@ -86,7 +86,9 @@ def _fact(chance: Random, number: int, memories: int) -> dict[str, Any]:
 def corrections(db: memoradb.Database, count: int, memories: int, chance: Random) -> tuple[dict[str, Any], list[int]]:
     """Store memories and change them at random. Return their first ``state`` and the changes' transactions."""
     memory, made = db.memory, list[Any]()
-    memory.storeAll([{"content": f"Note {n}"} | (_fact(chance, n, memories) if n % 2 else {}) for n in range(memories)])
+    memory.store_all(
+        [{"content": f"Note {n}"} | (_fact(chance, n, memories) if n % 2 else {}) for n in range(memories)]
+    )
     before = state(db)
     changes = [
         lambda id, text: memory.update(id, text),

@@ -260,21 +260,3 @@ def test_an_old_chat_is_read_like_one_of_today_before_and_after_its_upgrade(seed
         for _ in running.steps(db.backend.local().memory_layer()):
             assert as_read(db) == today
         assert not db.execute("MATCH (m:Memory) WHERE m.speaker IS NOT NULL AND m.message IS NULL RETURN m").rows
-
-
-STORE_OF_0_3_0 = """\
-CALL () { CALL memory.storeAll($items) YIELD id RETURN count(*) AS stored }
-UNWIND $notes AS note MATCH (m:Memory {key: note.key}) SET m.branch = 'main'
-WITH m, note MATCH (asked:Memory {key: note.question}) CREATE (m)-[:ANSWERS]->(asked)"""
-
-
-@pytest.mark.parametrize("is_marked", [True, False])
-def test_a_turn_of_an_earlier_client_is_upgraded_on_arrival_if_its_statement_marks_it(db, is_marked):
-    db.memory.store("The store is of today")
-    items = [{"content": "Which port?", "key": "q", **USER}, {"content": "It is 8080.", "key": "a", **ASSISTANT}]
-    notes = [{"key": "a", "question": "q"}] if is_marked else []
-    db.execute(STORE_OF_0_3_0, {"items": [item | {"session": "captured:s"} for item in items], "notes": notes})
-    parts = db.execute("MATCH (m:Memory)-[:IN_SESSION]->() RETURN m.message ORDER BY id(m)").rows
-    assert parts == ([("prompt",), ("reply",)] if is_marked else [(None,), (None,)])
-    assert db.execute("MATCH ()-[r:ANSWERS]->() RETURN count(r)").value() == is_marked
-    assert upgrading.missing(db.storage) == ([] if is_marked else ["conversations"])

@@ -64,5 +64,5 @@ def test_a_recall_loads_no_other_module_of_operations():
 
 def test_introspection_sees_every_operation():
     assert {operation.method for operation in OPERATIONS.values()} <= set(dir(Memory))
-    assert Memory.storeAll is Memory.store_all is OPERATIONS["storeAll"]
+    assert Memory.store_all is OPERATIONS["storeAll"]
     assert "question" in inspect.signature(Memory(print).recall).parameters

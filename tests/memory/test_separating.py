@@ -8,8 +8,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, MemQLError
-from memoradb.memory.layer import MemoryLayer
+from memoradb.core.errors import ArgumentError, ConstraintError, MemQLError
 
 CROSSING = "MATCH (a)-[r]->(b) WHERE coalesce(a.space, '') <> coalesce(b.space, '') RETURN type(r) ORDER BY type(r)"
 NODES = """MATCH (n:!Memory) RETURN labels(n)[0] AS label, coalesce(n.name, n.origin, n.title, '') AS name,
@@ -30,14 +29,16 @@ def fill(db):
     db.memory.rename_project("old", "new")
 
 
+def unpack(name, folder):
+    with tarfile.open(Path(__file__).parent / "stored" / f"{name}.tar.gz") as archive:
+        archive.extractall(folder)
+
+
 @pytest.fixture
-def shared(tmp_path, monkeypatch):
-    """A store as earlier releases wrote it, and as a cluster does until it is finalized."""
+def shared(tmp_path):
+    """The store of ``fill``, with the nodes that spaces shared in earlier releases."""
+    unpack("cef181d-shared-nodes", tmp_path)
     with memoradb.open(tmp_path / "shared") as db:
-        with monkeypatch.context() as patch:
-            patch.setattr(MemoryLayer, "may_migrate", False)
-            fill(db)
-        db.execute("MATCH (n:Episode|Trace|Step|ToolCall|MessageLog) REMOVE n.space")
         yield db
 
 
@@ -120,37 +121,27 @@ def test_an_export_is_restored_with_its_spaces_apart(which, request, separate, t
 @pytest.fixture
 def released(tmp_path):
     """A store that 14e83bd wrote with the first loop of ``fill``. Each space also has an entity of its own."""
-    with tarfile.open(Path(__file__).parent / "stored" / "14e83bd-spaces.tar.gz") as archive:
-        archive.extractall(tmp_path / "released")
+    unpack("14e83bd-spaces", tmp_path / "released")
     with memoradb.open(tmp_path / "released") as db:
         yield db
 
 
-@pytest.mark.parametrize("is_finalized", [True, False])
-def test_a_restricted_caller_finds_nothing_of_other_spaces_in_a_released_store(released, is_finalized):
-    released.storage.is_finalized, before = lambda: is_finalized, released.storage.position
+def test_a_restricted_caller_finds_nothing_of_other_spaces_in_a_released_store(released):
+    before = released.storage.position
     default = released.restricted("")
     for statement in ("MATCH (n) RETURN n", "AS OF TRANSACTION 6 MATCH (n) RETURN n", "CALL db.changes(0)"):
         seen = str([[getattr(value, "properties", value) for value in row] for row in default.execute(statement).rows])
         assert ("text 2" if "changes" in statement else "raw None") in seen and not re.search(
             "(raw|Only) (ada|bo)", seen
         ), statement
-    assert released.storage.position == before + is_finalized
-    if is_finalized:
-        assert released.execute(CROSSING).rows == []
-        assert released.execute(CHAINS).rows == [("text 0", "text 3"), ("text 1", "text 4"), ("text 3", "text 5")]
-    else:
-        with pytest.raises(ConfigurationError, match="upgrade"):
-            released.restricted("ada").memory.store("more")
+    assert released.storage.position == before + 1
+    assert released.execute(CROSSING).rows == []
+    assert released.execute(CHAINS).rows == [("text 0", "text 3"), ("text 1", "text 4"), ("text 3", "text 5")]
 
 
-def test_the_history_of_shared_nodes_tells_nothing_of_other_spaces():
-    with memoradb.open(None) as db:
-        db.storage.is_finalized = lambda: False  # so that the spaces share nodes
-        db.memory.store("Open", session="s")
-        id = db.memory.store("Hush", session="s", about="Hush", space="bo", reason="hush").id
-        db.memory.update(id, about="Hushed", reason="hush")
-        db.storage.is_finalized = lambda: True
+def test_the_history_of_shared_nodes_tells_nothing_of_other_spaces(tmp_path):
+    unpack("cef181d-shared-nodes", tmp_path)
+    with memoradb.open(tmp_path / "history") as db:  # "Open", and then "Hush" in the space `bo` of the same session
         default = db.restricted("")
         told = [default.execute("CALL db.changes(0)").rows, list(default.changes()), default.memory.activity()]
         for node in range(8):

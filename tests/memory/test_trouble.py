@@ -55,7 +55,7 @@ def test_text_comes_back_to_the_byte_whatever_it_says():
         for number in range(20)
     ]
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": text} for text in texts])
+        db.memory.store_all([{"content": text} for text in texts])
         assert sorted(memory.content for memory in db.memory.recent(limit=50)) == sorted(texts)
         assert db.memory.recall(texts[7], limit=1)[0].content == texts[7]
 
@@ -85,7 +85,7 @@ def test_a_full_disk_takes_no_more_and_keeps_what_it_has():
         for change in (
             lambda: db.memory.store("Ada likes milk", supersedes=id),
             lambda: db.memory.forget(id),
-            lambda: db.memory.storeAll([{"content": "one"}, {"content": "two"}]),
+            lambda: db.memory.store_all([{"content": "one"}, {"content": "two"}]),
         ):
             with pytest.raises(DiskFull):
                 change()

@@ -15,10 +15,12 @@ import pytest
 from tests.docs.doc_runner import ROOT
 from tests.harness.tree import STATE
 
-LAST_RELEASE = "5621f8a"
-RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172", "59da1a4", "b323eea", LAST_RELEASE)
+LAST_RELEASE = "cef181d"
+RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172", "59da1a4", "b323eea", "5621f8a", LAST_RELEASE)
+RELEASE_0_8 = "5621f8a"
+"""The last release that wrote directory format 6, and the newest one that may not run beside this one."""
 RELEASE_0_7 = "b323eea"
-"""The last release without retention and reclaiming, and the newest one that may not run beside this one."""
+"""The last release without retention and reclaiming."""
 RELEASE_0_6 = "59da1a4"
 """The last release that wrote directory format 5."""
 RELEASE_0_5 = "5c8d172"
@@ -31,6 +33,11 @@ _CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
 """Where releases keep their parsers' tables. Each test that sets HOME would otherwise generate them again."""
 _SERVE = """
 import json, sys, memoradb
+def refusal(call, *arguments):
+    try:
+        call(*arguments)
+    except memoradb.MemoraDBError as error:
+        return str(error)
 with memoradb.open("old") as db:
     for line in sys.stdin:
         print(json.dumps(eval(line), default=str), flush=True)
@@ -63,7 +70,10 @@ def _unpacked(release):
 
 @contextmanager
 def release_process(release, folder):
-    """Yield a function that evaluates an expression in a release, which has the store ``folder/old`` as ``db``."""
+    """Yield a function that evaluates an expression in a release, which has the store ``folder/old`` as ``db``.
+
+    ``refusal(call, *arguments)`` gives the message of a call that fails there. The function's ``kill`` ends it.
+    """
     environment = release_environment(release)
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with subprocess.Popen([sys.executable, "-c", _SERVE], env=environment, cwd=folder, **pipes) as process:
@@ -72,5 +82,10 @@ def release_process(release, folder):
             print(expression, file=process.stdin, flush=True)
             return json.loads(process.stdout.readline())
 
+        def kill():
+            process.kill()
+            process.wait()
+
+        evaluate.kill = kill
         assert evaluate("memoradb.__file__").startswith(environment["PYTHONPATH"])
         yield evaluate

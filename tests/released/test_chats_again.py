@@ -7,7 +7,7 @@ import pytest
 import memoradb
 from memoradb.exchange.importing import import_source
 from tests.exchange.exports import chat, said
-from tests.released.running import LAST_RELEASE, release_process
+from tests.released.running import RELEASE_0_8, release_process
 
 TEXTS = (
     "Where is Malmö?",
@@ -67,7 +67,7 @@ def letta(texts, fraction):
 @pytest.fixture(scope="module")
 def old(tmp_path_factory):
     """One process of the release, which opens each test's store by itself."""
-    with release_process(LAST_RELEASE, tmp_path_factory.mktemp("release")) as evaluate:
+    with release_process(RELEASE_0_8, tmp_path_factory.mktemp("release")) as evaluate:
 
         def run(store, *expressions):
             evaluate(f"globals().update(db=memoradb.open({str(store)!r}))")
@@ -97,18 +97,3 @@ def test_a_grown_export_adds_only_its_new_turn_to_a_store_of_the_release(old, tm
         assert db.execute(MESSAGES).column("m.content") == sorted([*kept, *TEXTS[6:]])
         assert [memory.content for memory in db.memory.recall("elms", speaker="user")] == ["And elms?"]
         assert db.execute("MATCH (s:Session) RETURN DISTINCT s.kind").value() == "chat"
-
-
-@pytest.mark.parametrize("fraction", FRACTIONS.values(), ids=FRACTIONS)
-@pytest.mark.parametrize("export", [chatgpt, claude, gemini, letta])
-def test_a_machine_of_the_release_keeps_out_what_was_erased_today(old, tmp_path, monkeypatch, export, fraction):
-    monkeypatch.setenv("MEMORADB_SYNC", "manual")
-    path = write(tmp_path, export, TEXTS, fraction)
-    with memoradb.open(tmp_path / "new") as db:
-        import_source(db, path)
-        assert db.memory.browse(speaker="user").total == 4
-        db.memory.erase(text="numbat")
-        db.sync.init(str(tmp_path / "target"))
-        kept = db.execute(MESSAGES).column("m.content")
-    join, read = f"db.sync.join({str(tmp_path / 'target')!r})", f"db.execute({MESSAGES!r}).column('m.content')"
-    assert old(tmp_path / "store", join, IMPORT.format(path), read) == kept

@@ -9,7 +9,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.database import open_here
 from memoradb.storage.engine import Engine
 from memoradb.storage.text.fulltext import FulltextIndex
-from tests.released.running import LAST_RELEASE, release_process
+from tests.released.running import RELEASE_0_8, release_process
 
 CABIN = "The Wi-Fi in the cabin is called Pinecone"
 
@@ -19,8 +19,8 @@ def recalled(db, question):
 
 
 @pytest.mark.usefixtures("manual_jobs")
-def test_an_index_of_the_last_release_answers_as_before_until_it_is_rebuilt(tmp_path, monkeypatch):
-    with release_process(LAST_RELEASE, tmp_path) as old:
+def test_an_index_of_0_8_0_answers_as_before_until_it_is_rebuilt(tmp_path, monkeypatch):
+    with release_process(RELEASE_0_8, tmp_path) as old:
         old(f"db.memory.store({CABIN!r}, cues='log-in').status")
     path = tmp_path / "old"
 

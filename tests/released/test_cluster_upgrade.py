@@ -1,4 +1,4 @@
-"""Real members of the last release are upgraded one at a time, under writes of long, indexed values."""
+"""Real members of the last release are upgraded one at a time under writes, and those of an earlier one are refused."""
 
 import random
 import subprocess
@@ -8,24 +8,44 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
 import memoradb
 from memoradb.cluster.local import LocalCluster, wait_for
-from memoradb.storage.disk.derived import is_derived
+from memoradb.consensus.raft.messages import FORMAT, OLDEST_FORMAT
 from memoradb.storage.opening.check import check
-from tests.campaigns import SOAK, SOAK_SEED
+from tests import campaigns
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
-from tests.released.running import LAST_RELEASE, release_environment
+from tests.released.running import LAST_RELEASE, RELEASE_0_8, release_environment
 from tests.storage import documents
 
-pytestmark = [SOAK, pytest.mark.skipif(not SOAK_SEED, reason="starts nine servers, so only `make soak` runs it")]
+COUNT = campaigns.count(sample=100, soak=1_200)
+"""In the soak, enough for stored index segments, and for several files of texts."""
+TODAY = {"PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
 
-UNFINALIZED_FORMAT = 6
-"""The cluster begins in the format before the latest, so that finalizing changes its checkpoints."""
-COUNT = 1_200
-"""Enough for stored index segments, and for several files of texts."""
+
+def installation_of(release):
+    return {"PYTHONPATH": release_environment(release)["PYTHONPATH"]}
+
+
+@contextmanager
+def cluster_of(release, format, folder, monkeypatch):
+    """Found and start three members with the code of a release."""
+
+    def init(data, peer, format):
+        program = f"from memoradb.cluster.management.bootstrap import init; init({data!r}, {peer!r})"
+        subprocess.run([sys.executable, "-c", program], env=release_environment(release), check=True)
+
+    monkeypatch.setattr("memoradb.cluster.local.init", init)
+    with LocalCluster(folder, port=free_port, format=format, environment=installation_of(release)) as cluster:
+        for member in cluster.members:
+            member.options.remove(f"--cluster-format={format}")
+        yield cluster
+
+
+def restart(member, installation):
+    member.stop()
+    member.environment |= installation
+    member.start()
 
 
 def connected(*members):
@@ -64,45 +84,66 @@ def assert_whole(member, model):
         documents.assert_indexes_agree_with_scans(run)
 
 
+def finalize(member):
+    return command("cluster", "finalize", "--data", str(member.data))
+
+
+@campaigns.SAMPLED
 def test_a_cluster_upgrades_under_writes_and_can_go_back_until_it_is_finalized(tmp_path, monkeypatch):
-    old = {"PYTHONPATH": release_environment(LAST_RELEASE)["PYTHONPATH"]}
-    new = {"PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
-
-    def init_with_the_release(data, peer, format):
-        program = f"from memoradb.cluster.management.bootstrap import init; init({data!r}, {peer!r}, format={format})"
-        subprocess.run([sys.executable, "-c", program], env=release_environment(LAST_RELEASE), check=True)
-
-    def restart(member, release):
-        member.stop()
-        member.options = [option for option in member.options if not option.startswith("--cluster-format")]
-        member.environment |= release
-        cluster.settle()
-
-    def checkpoint_has_indexes(member):
-        with connected(member) as db:
-            db.execute("CALL db.checkpoint()")
-        return any(is_derived(file.as_posix()) for file in member.data.glob("*/*"))
-
-    monkeypatch.setattr("memoradb.cluster.local.init", init_with_the_release)
     choice = random.Random(0)
     model = {id: documents.document(id, choice, (20, 3_000)) for id in range(COUNT)}
-    with LocalCluster(tmp_path, port=free_port, format=UNFINALIZED_FORMAT, environment=old) as cluster:
+    with cluster_of(LAST_RELEASE, OLDEST_FORMAT, tmp_path, monkeypatch) as cluster:
         with connected(*cluster.members) as db:
             db.execute(documents.CREATE, {"rows": list(model.values())})
             for statement in documents.INDEXES.values():
                 db.execute(statement)
         with writing(cluster, model, choice):
             for member in cluster.members:
-                restart(member, new)
-            assert not checkpoint_has_indexes(cluster[1])
-            restart(cluster[1], old)
+                restart(member, TODAY)
+                cluster.settle()
+                assert command("cluster", "transfer", str(member.number), "--data", str(member.data)).exit_code == 0
+            with connected(cluster[1]) as db:
+                db.execute("CALL db.checkpoint()")
+            restart(cluster[1], installation_of(LAST_RELEASE))
+            cluster.settle()
+            assert f"Upgrade member 1 to format {FORMAT} first" in str(finalize(cluster[2]).exception)
         assert_whole(cluster[1], model)
         with writing(cluster, model, choice):
-            restart(cluster[1], new)
-            wait_for(lambda: command("cluster", "finalize", "--data", str(cluster[1].data)).exit_code == 0)
-            wait_for(lambda: checkpoint_has_indexes(cluster[2]))
+            restart(cluster[1], TODAY)
+            cluster.settle()
+            wait_for(lambda: finalize(cluster[1]).exit_code == 0)
             cluster[2].kill()
             cluster.settle()
         assert_whole(cluster[2], model)
         assert command("cluster", "verify", "--data", str(cluster[1].data)).exit_code == 0
     assert check(str(cluster[2].data), latest=True).problems == []
+
+
+def test_a_member_before_the_last_release_gets_nothing_until_it_is_upgraded(tmp_path, monkeypatch):
+    numbers = "MATCH (n:N) RETURN n.number AS number ORDER BY number"
+
+    def write(number, *members):
+        with connected(*members) as db:
+            db.execute("CREATE (:N {number: $number})", {"number": number})
+
+    with cluster_of(RELEASE_0_8, OLDEST_FORMAT - 1, tmp_path, monkeypatch) as cluster:
+        # Today's client refuses these servers, so HTTP has to do.
+        with memoradb.connect(cluster[1].http, retry_seconds=120) as db:
+            db.execute("CREATE (:N {number: 1})")
+        restart(cluster[1], TODAY)
+        for member in cluster.members:
+            wait_for(lambda member=member: "one release at a time" in member.output())
+        with memoradb.connect(cluster[3].http, retry_seconds=120) as db:
+            db.execute("CREATE (:N {number: 2})")
+
+        restart(cluster[2], TODAY)
+        write(3, cluster[1], cluster[2])
+        with memoradb.connect(cluster[3].http, read="bookmark") as db:
+            assert db.execute(numbers).column("number") == [1, 2]
+        assert "one release at a time" in command("cluster", "status", "--data", str(cluster[1].data)).output
+
+        restart(cluster[3], TODAY)
+        cluster.settle()
+        with connected(cluster[3]) as db:
+            assert db.execute(numbers).column("number") == [1, 2, 3]
+        wait_for(lambda: cluster[3].status()["format"] == OLDEST_FORMAT)

@@ -1,7 +1,6 @@
 """The conversations that release 0.3.0 stored are read as if they came in today."""
 
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -11,13 +10,11 @@ import pytest
 import memoradb
 from memoradb.core.caller import Caller
 from memoradb.database import open_here
-from memoradb.exchange.capturing import Capture
 from memoradb.exchange.importing import import_source
-from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.operations.remind import remind
 from memoradb.memql.options import Options
 from memoradb.storage.engine import Engine
-from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, release_environment, release_process
+from tests.released.running import RELEASE_0_3, RELEASE_0_4, release_environment, release_process
 
 QUESTION, PLAN = "How should the invoice export round its totals?", "I will round the totals of the export half up."
 REFUSAL = "No. The ledger needs half down. I check that every Tuesday."
@@ -120,81 +117,32 @@ def test_an_old_export_is_upgraded_on_arrival(written):
         assert marks(db) == UPGRADED
 
 
-def test_a_group_with_a_machine_of_the_release_converges(store, tmp_path, monkeypatch):
-    def settle():
-        for _ in range(2):
-            new.sync.run()
-            old("db.sync.run()")
-        files = sorted(os.listdir("target/segments"))
-        assert new.sync.run().sent == old("db.sync.run().sent") == 0
-        assert sorted(os.listdir("target/segments")) == files
-        states = "MATCH (m:Memory) RETURN [m.id, m.content, m.version, m.copy_of, m.branch] AS state ORDER BY m.id"
-        assert old(f"db.execute({states!r}).column('state')") == new.execute(states).column("state")
-        assert old("db.execute('MATCH (n) RETURN count(n.inferred)').value()") == 0
-
+def test_what_a_machine_of_the_release_has_sent_is_upgraded_on_arrival(store, tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
     shutil.copytree(store, "old")
-    with release_process(RELEASE_0_3, tmp_path) as old, memoradb.open(store) as new:
+    with release_process(RELEASE_0_3, tmp_path) as old:
         old("db.sync.init('target')")
+        old(f"db.memory.add({CHAT[:2]!r}, session='theirs'), db.sync.run()")
+    with memoradb.open(store) as new, memoradb.open("old") as upgraded, memoradb.open() as third:
         new.sync.join("target")
-        settle()
-        assert marks(new) == UPGRADED and not new.execute("MATCH (m:Memory) RETURN max(m.version)").value()
-
-        old(f"db.memory.add({CHAT[:2]!r}, session='theirs')")
-        old(f"db.memory.update({new.memory.recall(PLAN, speaker='assistant')[0].id!r}, importance=5)")
-        settle()
-        turn = Turn("t", branch="main")
-        for message in (Message("user", "Where are the logs?"), Message("assistant", "In the folder var.")):
-            turn.add(message)
-        Capture(new, "s", is_here=False).store([turn])
-        settle()
-        ours = [("coding", "prompt", None, []), ("coding", "reply", None, ["Where are the logs?"])]
-        assert marks(new) == [*UPGRADED, *UPGRADED[:2], *ours]
-        assert old("db.memory.recall('Where are the logs?')[0].content") == "In the folder var."
-        with memoradb.open() as third:
-            third.sync.join("target")
-            assert marks(third) == marks(new)
-
-
-def test_what_a_client_of_the_release_captures_is_upgraded_at_once(tmp_path):
-    capturing = """[__import__("memoradb.exchange.capturing").exchange.capturing.Capture(db, "s", is_here=False).store(
-        memoradb.exchange.transcripts.turns((0, {{"type": role, "uuid": text, "message": {{"content": text}}}})
-        for role, text in zip(("user", "assistant"), {})))]""".replace("\n", "")
-    with memoradb.open(tmp_path / "old") as holder, release_process(RELEASE_0_3, tmp_path) as old:
-        old(capturing.format([QUESTION, PLAN]))
-        old(capturing.format([REFUSAL, "Changed."]))
-        assert [message for _, message, *_ in marks(holder)] == ["prompt", "reply"] * 2
-        found = holder.memory.recall(QUESTION)[0]  # without a project or a changed file, it counts as a chat
-        assert (found.reply.content, found.follow_up.content) == (PLAN, REFUSAL)
-    with memoradb.open(tmp_path / "old") as db:
-        assert marks(db)[2:] == [("coding", "prompt", None, []), ("coding", "reply", None, [REFUSAL])]
-
-
-def test_capture_works_through_a_holder_of_the_release(tmp_path):
-    turn = Turn("t", branch="main")
-    for message in (Message("user", QUESTION), Message("assistant", PLAN)):
-        turn.add(message)
-    with release_process(LAST_RELEASE, tmp_path), memoradb.open(tmp_path / "old") as joined:
-        assert Capture(joined, "s", is_here=False).store([turn]).added == 2
-        assert joined.memory.recall(QUESTION)[0].content == PLAN
-    with memoradb.open(tmp_path / "old") as db:
-        assert marks(db) == [("coding", "prompt", None, []), ("coding", "reply", None, [QUESTION])]
+        third.sync.join("target")
+        for db in (upgraded, new, third) * 2:
+            db.sync.run()
+        assert marks(new) == marks(upgraded) == marks(third) == [*UPGRADED, *UPGRADED[:2]]
+        assert not new.execute("MATCH (m:Memory) RETURN max(m.version)").value()
+        assert not new.execute("MATCH (m:Memory) RETURN count(m.copy_of)").value()
 
 
 def test_the_marks_of_a_correction_by_a_machine_of_the_release_stay_readable(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
-    repeating = "MATCH (m)-[link:REPEATS]->(memory) RETURN m.id, link.after, memory.id"
-    with release_process(RELEASE_0_4, tmp_path) as old, memoradb.open("new") as new, memoradb.open() as third:
-        id = new.memory.store("Staging listens on port 5544").id
-        (message,) = new.memory.add("Staging is on port 5544.").ids
-        new.sync.init("first")
-        old(f"db.sync.join('first'), db.memory.update({id!r}, 'Staging listens on port 6655'), db.sync.run()")
-        new.sync.run()
-        assert old(f"list(db.execute({repeating!r}).rows)") == [[message, "correction", id]]
+    with release_process(RELEASE_0_4, tmp_path) as old:
+        id = old("db.memory.store('Staging listens on port 5544').id")
+        (message,) = old("db.memory.add('Staging is on port 5544.').ids")
+        old(f"db.memory.update({id!r}, 'Staging listens on port 6655'), db.sync.init('target')")
+    with memoradb.open() as new:
+        new.sync.join("target")
+        repeating = "MATCH (m)-[link:REPEATS]->(memory) RETURN m.id, link.after, memory.id"
         assert list(new.execute(repeating).rows) == [(message, "correction", id)]
-        old("db.sync.leave('first'), db.sync.init('second')")
-        third.sync.join("second")  # it has all from that machine
-        assert list(third.execute(repeating).rows) == [(message, "correction", id)]
-        assert "5544" not in third.memory.context("Which port is staging on?").text
+        assert "5544" not in new.memory.context("Which port is staging on?").text

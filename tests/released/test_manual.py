@@ -1,4 +1,4 @@
-"""The examples and import paths in the manual of a release still work. The pages come from git's history."""
+"""The examples and import paths in the manual of the last release still work. The pages come from git's history."""
 
 import io
 import pkgutil
@@ -8,29 +8,30 @@ import tarfile
 
 import pytest
 
-from tests import campaigns
+from memoradb.core.version import OLDEST_PEER, __version__
 from tests.docs.doc_blocks import parse_page, read_page
 from tests.docs.doc_rendering import agrees
-from tests.docs.doc_runner import ROOT, PageRun
-from tests.released.changed_outputs import PRINTS_OTHERWISE, WRITES_INSIDE_A_BLOCK
-from tests.released.running import RELEASES
+from tests.docs.doc_runner import ROOT, ExampleError, PageRun
+from tests.released.broken_examples import BROKEN
+from tests.released.running import LAST_RELEASE
 
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
 _LOGGER = re.compile(r"\blogger\s+`[\w.]+`")
 """A logger's name looks like an import path."""
-_NODE = re.compile(r"\(((?::\w+)*) ?(?:\{([^{}]*)\})?\)")
 
 
-def released_pages(release):
-    done = subprocess.run(["git", "archive", release, "README.md", "docs"], cwd=ROOT, capture_output=True, check=False)
+def released_pages():
+    command = ["git", "archive", LAST_RELEASE, "README.md", "docs"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
     if done.returncode:
-        pytest.skip(f"needs a clone with the commit {release}", allow_module_level=True)
+        pytest.skip(f"needs a clone with the commit {LAST_RELEASE}", allow_module_level=True)
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        return {one.name: archive.extractfile(one).read().decode() for one in archive if one.name.endswith(".md")}
+        pages = {one.name: archive.extractfile(one).read().decode() for one in archive if one.name.endswith(".md")}
+    return {name: text.replace(OLDEST_PEER, __version__) for name, text in pages.items()}  # examples print the version
 
 
-PAGES = {(release, name): text for release in RELEASES for name, text in released_pages(release).items()}
+PAGES = released_pages()
 
 
 def promised(page):
@@ -43,67 +44,50 @@ def promised(page):
 
 
 def examples(page):
-    return [(block.database, block.flags, block.text) for block in promised(page)]
+    return [(block.database, block.flags, block.text, block.result and block.result.text) for block in promised(page)]
 
 
-def has_changed(release, name):
+def has_changed(name):
     """The examples of the other pages run with today's manual."""
-    old = examples(parse_page(PAGES[release, name], ROOT / name))
+    old = examples(parse_page(PAGES[name], ROOT / name))
     return old != (examples(read_page(ROOT / name)) if (ROOT / name).exists() else [])[: len(old)]
 
 
-def pages_to_run():
-    """Return each changed page once, also if several releases have the same examples.
-
-    Outside the soak, those of the releases before the last are a sample.
-    """
-    distinct = {}
-    for release, name in PAGES:
-        if has_changed(release, name):
-            distinct[name, tuple(examples(parse_page(PAGES[release, name], ROOT / name)))] = release, name
-    earlier = sorted(page for page in distinct.values() if page[0] != RELEASES[-1])
-    last = [pytest.param(*page, marks=pytest.mark.gate) for page in distinct.values() if page not in earlier]
-    return [*last, *campaigns.sample(earlier, every=4)]
+def problem_of(run, block):
+    """Run an example, and say how it fails or what else it prints. Return None if it works as its page says."""
+    try:
+        outcome = run.run(block)
+    except ExampleError as error:
+        return str(error)
+    if block.result and outcome.compared and not agrees(block.result.text, outcome.text, outcome.ordered):
+        return f"prints\n{outcome.text}"
+    return None
 
 
-def with_sorted_nodes(text):
-    """Sort each node's labels and properties. Before 0.6.0, their order after a write changed at the commit."""
-
-    def sort(node):
-        labels, properties = sorted(node[1].split(":")), sorted(re.split(r", (?=\w+: )", node[2] or ""))
-        return f"({':'.join(labels)} {{{', '.join(properties)}}})" if node[1] or node[2] else node[0]
-
-    return _NODE.sub(sort, text)
-
-
-@campaigns.SAMPLED
-@pytest.mark.parametrize(("release", "name"), pages_to_run())
-def test_the_examples_of_a_released_page_run(release, name, tmp_path, monkeypatch):
-    page = parse_page(PAGES[release, name], ROOT / name)
+@pytest.mark.gate
+@pytest.mark.parametrize("name", [name for name in PAGES if has_changed(name)])
+def test_the_examples_of_a_released_page_run(name, tmp_path, monkeypatch):
+    page = parse_page(PAGES[name], ROOT / name)
     monkeypatch.chdir(tmp_path)
-    with PageRun(page, tmp_path) as run:
-        outcomes = []
-        for block in promised(page):
-            is_warned = (release, name, block.start + 1) in WRITES_INSIDE_A_BLOCK
-            outcomes.append((block, run.run_with_own_write(block) if is_warned else run.run(block)))
-    assert outcomes
     problems = []
-    for block, outcome in outcomes:
-        if block.result and outcome.compared:
-            texts = block.result.text, outcome.text
-            is_same = agrees(*texts, outcome.ordered) or agrees(*map(with_sorted_nodes, texts), outcome.ordered)
-            example = release, name, block.start + 1
-            if is_same and example in PRINTS_OTHERWISE:
-                problems.append(f"{example} prints what it did. Delete its exemption.")
-            elif not is_same and example not in PRINTS_OTHERWISE:
-                problems.append(f"{example}\n{block.text}\nprints\n{outcome.text}")
+    with PageRun(page, tmp_path) as run:
+        for block in promised(page):
+            example = name, block.start + 1
+            problem = problem_of(run, block)
+            if problem and example not in BROKEN:
+                problems.append(f"{example}\n{block.text}\n{problem}")
+            elif not problem and example in BROKEN:
+                problems.append(f"{example} works as it did. Delete it from the list of broken examples.")
     assert not problems, "\n\n".join(problems)
 
 
-def test_each_exemption_names_an_example_with_an_output():
-    for release, name, line in PRINTS_OTHERWISE:
-        page = parse_page(PAGES[release, name], ROOT / name)
-        assert line in [block.start + 1 for block in promised(page) if block.result], (release, name)
+def test_each_broken_example_exists_and_has_its_step_in_the_changelog():
+    changelog = (ROOT / "CHANGELOG.md").read_text("utf-8")
+    section = " ".join(changelog.split(f"\n## To {__version__}\n")[1].split("\n## ")[0].split())
+    for (name, line), step in BROKEN.items():
+        page = parse_page(PAGES[name], ROOT / name)
+        assert has_changed(name) and line in [block.start + 1 for block in promised(page)], (name, line)
+        assert step and step in section, f"The changelog lacks the step for {name}:{line}."
 
 
 def import_paths():

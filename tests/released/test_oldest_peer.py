@@ -1,4 +1,4 @@
-"""A holder or server before ``OLDEST_PEER`` is told to upgrade, but can still be stopped."""
+"""A process before ``OLDEST_PEER`` is told to upgrade, but can still be stopped."""
 
 import json
 import os
@@ -13,42 +13,49 @@ import memoradb
 from memoradb.assistants.hook import command, missed
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.core.hook_folder import HookFolder
-from memoradb.core.version import OLDEST_PEER, is_older
+from memoradb.core.version import OLDEST_PEER
 from memoradb.server.hook.events import parse
-from memoradb.sharing import older_imports
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import stop
 from tests.cli.command import memoradb as cli
 from tests.end_to_end.processes import Ports, served
-from tests.released.running import LAST_RELEASE, RELEASE_0_7, RELEASES, release_environment, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_8, release_environment, release_process
 from tests.waiting import eventually
 
-FALLBACKS = {"sharing/older_imports.py": older_imports.RELEASE}
-"""The modules with code that serves only an older peer, and the first release that does not need it."""
-ORJSON = "from msgspec.json import decode as loads, encode as dumps"
-TOO_OLD = r"it is MemoraDB 0\.7\.0, but this one \(.*\) needs .* or later"
+TOO_OLD = r"it is MemoraDB 0\.8\.0, but this one \(.*\) needs .* or later"
 
 
-def test_each_fallback_is_listed_and_still_serves_a_supported_release():
+MEETINGS = {
+    "core/version.py",
+    "sharing/call.py",
+    "sharing/door.py",
+    "sharing/knock.py",
+    "assistants/hook/background.py",
+    "assistants/hook/late.py",
+    "server/client/releases.py",
+}
+"""The modules that compare the version of another process, in order to refuse it or to ask it to leave."""
+CLUSTER_GATE = {
+    "consensus/raft/messages.py",
+    "cluster/management/bootstrap.py",
+    "cluster/management/leader.py",
+    "cluster/peers/network.py",
+    "fuzz/simulator/cluster.py",
+    "fuzz/simulator/pair/host.py",
+}
+
+
+@pytest.mark.parametrize(("name", "expected"), [("peer_problem", MEETINGS), ("OLDEST_FORMAT", CLUSTER_GATE)])
+def test_the_age_of_another_process_is_asked_only_where_two_meet(name, expected):
     package = Path(memoradb.__file__).parent
-    modules = [Path(folder, name) for folder, _, names in os.walk(package, followlinks=True) for name in names]
-    comparing = [path for path in modules if path.suffix == ".py" and b"is_older(" in path.read_bytes()]
-    assert {path.relative_to(package).as_posix() for path in comparing} == {"core/version.py", *FALLBACKS}
-    for name, release in FALLBACKS.items():
-        assert release > OLDEST_PEER, f"Delete {name}, and the version check that uses it."
+    modules = [Path(folder, file) for folder, _, files in os.walk(package, followlinks=True) for file in files]
+    asking = [path for path in modules if path.suffix == ".py" and name.encode() in path.read_bytes()]
+    assert {path.relative_to(package).as_posix() for path in asking} == expected
 
 
 def test_the_oldest_peer_is_the_last_release(tmp_path):
     with release_process(LAST_RELEASE, tmp_path) as evaluate:
-        assert evaluate("memoradb.__version__") == ".".join(map(str, OLDEST_PEER))
-
-
-@pytest.mark.parametrize(
-    ("version", "expected"),
-    [("0.4.9", True), ("0.4", True), ("0.5", False), ("0.5.0", False), ("0.5.0.dev1", False), ("0.10.0", False)],
-)
-def test_versions_are_compared_as_numbers(version, expected):
-    assert is_older(version, (0, 5, 0)) is expected
+        assert evaluate("memoradb.__version__") == OLDEST_PEER
 
 
 def event(name, folder, **fields):
@@ -73,10 +80,10 @@ def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
     records = [{"type": role, "uuid": role, "message": {"content": text}} for role, text in said.items()]
     transcript.write_text("".join(f"{json.dumps(record)}\n" for record in records))
     ended = event("Stop", home, transcript_path=str(transcript), last_assistant_message=said["assistant"])
-    with release_process(RELEASE_0_7, home) as evaluate:
+    with release_process(RELEASE_0_8, home) as evaluate:
         with pytest.raises(DatabaseLocked, match=f"(?s)^Process {holder_of(store).pid} .*{TOO_OLD}.*upgrade"):
             memoradb.open(store)
-        assert "it is MemoraDB 0.7.0" in hook(store, event("SessionStart", home))
+        assert "it is MemoraDB 0.8.0" in hook(store, event("SessionStart", home))
         with pytest.raises(DatabaseLocked, match=TOO_OLD):
             missed.capture_or_note(parse(ended.encode()), store)
         assert evaluate("len(db.execute('MATCH (m:Memory) RETURN m'))") == 0
@@ -86,11 +93,17 @@ def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
         assert set(db.execute("MATCH (m:Memory) RETURN m.content AS text").column("text")) == set(said.values())
 
 
+def test_an_older_program_that_joins_is_told_to_upgrade(home):
+    with memoradb.open(home / "new"), release_process(RELEASE_0_8, home) as evaluate:
+        refusal = evaluate("refusal(memoradb.open, 'new')")
+    assert f"only with {OLDEST_PEER} or later" in refusal and "Upgrade this program" in refusal
+
+
 def test_an_older_server_is_told_to_upgrade_before_anything_is_stored(home):
     ports = Ports()
     url = f"http://127.0.0.1:{ports.http}"
     (home / "note.md").write_text("The shop listens on port 8123.")
-    with served(home / "old", ports, env=release_environment(RELEASE_0_7)):
+    with served(home / "old", ports, env=release_environment(RELEASE_0_8)):
         with pytest.raises(ConfigurationError, match=TOO_OLD):
             memoradb.connect(ports.wire_url)
         ended = parse(event("Stop", home, last_assistant_message="Done.").encode())._replace(remote=(url,))
@@ -107,8 +120,6 @@ def background_holder(release, store):
     """Run the process that a release's hook leaves behind."""
     arguments = [sys.executable, "-P", "-m", "memoradb.assistants.hook.background", store]
     environment = release_environment(release)
-    if release == RELEASES[0]:  # it imports a library that is no longer installed, and that leaving does not use
-        Path(environment["PYTHONPATH"], "orjson.py").write_text(ORJSON)
     with subprocess.Popen(arguments, env=environment, stdin=subprocess.DEVNULL) as process:
         try:
             eventually(lambda: (holder := holder_of(store)) and holder.is_background and holder.port)
@@ -117,8 +128,8 @@ def background_holder(release, store):
             process.kill()
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_a_background_holder_of_every_release_makes_way_and_is_stopped(home, release, monkeypatch):
+@pytest.mark.parametrize("release", [RELEASE_0_8, LAST_RELEASE])
+def test_a_background_holder_of_an_earlier_release_makes_way_and_is_stopped(home, release, monkeypatch):
     # A release that was just unpacked first compiles its modules and grammar, which takes long on a busy machine.
     monkeypatch.setattr("memoradb.sharing.stopping.HOOK_SECONDS", 120)
     store = str(home / "store")
@@ -139,9 +150,9 @@ def test_the_hook_replaces_an_older_background_holder(home, monkeypatch):
         return started[-1]
 
     monkeypatch.setattr(command, "start_background", start_and_keep)
-    with release_process(RELEASE_0_7, home) as evaluate:
+    with release_process(RELEASE_0_8, home) as evaluate:
         evaluate("db.memory.store('Answer briefly', type='preference')")
-    with background_holder(RELEASE_0_7, store) as process:
+    with background_holder(RELEASE_0_8, store) as process:
         try:
             assert "Answer briefly" in hook(store, event("SessionStart", home))
             assert process.wait(60) == 0

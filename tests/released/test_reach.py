@@ -1,8 +1,7 @@
-"""Where a memory applies does not change when a store is upgraded, or when it passes through release 0.8.0."""
+"""Where a memory applies does not change when a store is upgraded."""
 
 import inspect
 import shutil
-from pathlib import Path
 
 import pytest
 
@@ -10,7 +9,7 @@ import memoradb
 from memoradb.core.repository import place_of
 from tests import campaigns
 from tests.exchange.claude_records import Transcript
-from tests.released.running import LAST_RELEASE, RELEASES, release_process
+from tests.released.running import RELEASE_0_8, RELEASES, release_process
 from tests.repositories import a_repository
 from tests.storage.archives import unpack
 
@@ -26,7 +25,6 @@ FOLDERS = {
 EVERYWHERE = set(FOLDERS)
 REPOSITORIES = {"shop", "garden"}
 NOTES = "MATCH (m:Memory) WHERE m.content STARTS WITH 'Note mark' AND m.space IS NULL RETURN m.id, m.content"
-PROJECT = "MATCH (m:Memory {id: $id}) SET m.project = $project"
 
 
 def move_into(home, monkeypatch):
@@ -92,12 +90,12 @@ def a_session(folder, prompt):
 
 
 @campaigns.SAMPLED
-@pytest.mark.parametrize("release", campaigns.sample(RELEASES, every=4, start=3))
+@pytest.mark.parametrize("release", campaigns.sample(RELEASES[: RELEASES.index(RELEASE_0_8) + 1], every=4, start=3))
 def test_in_the_sample_of_each_release_every_memory_applies_where_it_did(release, tmp_path, monkeypatch):
     unpack(f"{release}-closed", tmp_path)
     shutil.copytree(tmp_path / "db", tmp_path / "old")
     places = move_into(tmp_path.resolve() / "ada", monkeypatch)
-    with release_process(LAST_RELEASE, tmp_path) as evaluate:
+    with release_process(RELEASE_0_8, tmp_path) as evaluate:
         old = Release(evaluate)
         notes = evaluate(f"list(db.execute({NOTES!r}).rows)")[::3]
         before = {id: old.call(sent_to, places, text, id) for id, text in notes}
@@ -111,7 +109,7 @@ def test_in_the_sample_of_each_release_every_memory_applies_where_it_did(release
             assert {id: sent_to(db, places, text, id) for id, text in notes} == before
 
 
-def test_in_a_store_of_the_last_release_every_memory_applies_where_it_did(tmp_path, monkeypatch):
+def test_in_a_store_of_0_8_0_every_memory_applies_where_it_did(tmp_path, monkeypatch):
     home = tmp_path.resolve() / "ada"
     places = move_into(home, monkeypatch)
     project = {name: next(iter(place["current_project"]), None) for name, place in places.items()}
@@ -127,7 +125,7 @@ def test_in_a_store_of_the_last_release_every_memory_applies_where_it_did(tmp_pa
         ("What is the staging server called?", "heron", {"garden"}, set()),
         ("When does the ferry leave?", "nine", EVERYWHERE - REPOSITORIES, EVERYWHERE - REPOSITORIES),
     ]
-    with release_process(LAST_RELEASE, tmp_path) as evaluate:
+    with release_process(RELEASE_0_8, tmp_path) as evaluate:
         old = Release(evaluate)
         old.call(store_as_model, "We use the citation style Vancouver", type="decision", project=project["thesis"])
         old.call(store_as_model, "We use the payment provider Mollie", type="decision", project=project["shop"])
@@ -147,48 +145,3 @@ def test_in_a_store_of_the_last_release_every_memory_applies_where_it_did(tmp_pa
         places = move_into(home.with_name("bo"), monkeypatch)
         for prompt, word, _, expected in cases:
             assert set(sent_to(db, places, prompt, word)) == expected, prompt
-
-
-def test_a_machine_of_the_last_release_loses_nothing_and_spreads_nothing(tmp_path, monkeypatch):
-    monkeypatch.setenv("MEMORADB_SYNC", "manual")
-    monkeypatch.chdir(tmp_path)
-    home = tmp_path.resolve() / "ada"
-    places = move_into(home, monkeypatch)
-    (shop, _), (garden,) = places["shop"]["current_project"], places["garden"]["current_project"]
-    server = "What is the staging server called?", "heron"
-    allergy = "What am I allergic to?", "peanuts"
-    style = "Which citation style do we use?", "Vancouver"
-    Path("key").write_text("a new key")
-
-    with release_process(LAST_RELEASE, tmp_path) as evaluate, memoradb.open("third") as third:
-        old = Release(evaluate)
-        with memoradb.open("new") as new:
-            import_session(new, a_session(home / "shop", "The staging server is called heron."))
-            message = new.execute("MATCH (m:Memory {speaker: 'user'}) RETURN m.id").value()
-            new.memory.move([message], everywhere=True)
-            personal = store_as_model(new, "The user is allergic to peanuts", personal=True, project=shop)
-            decision = store_as_model(new, "We use the citation style Vancouver", project=str(home / "thesis"))
-            new.sync.init("target")
-            evaluate("db.sync.join('target')")
-            evaluate(f"[db.memory.update(id, importance=4) for id in {[message, personal, decision]!r}], db.sync.run()")
-            new.sync.rekey("target", "key")
-        for file in Path("target/segments").iterdir():
-            file.unlink()  # so that the third gets all from the release
-        evaluate("db.sync.join('target', key_file='key')")
-
-        assert set(old.call(sent_to, places, *allergy)) == {"shop"}
-        assert set(old.call(sent_to, places, *style)) == {"thesis", "chapter"}
-        assert "home" in old.call(sent_to, places, *server)
-
-        places = move_into(home.with_name("bo"), monkeypatch)
-        third.sync.join("target", key_file="key")
-        assert set(sent_to(third, places, *server)) == EVERYWHERE
-        assert set(sent_to(third, places, *allergy)) == EVERYWHERE - {"garden"}
-        assert set(sent_to(third, places, *style)) == {"thesis", "chapter"}
-
-        evaluate(f"db.memory.move([{message!r}, {decision!r}], project={shop!r})")
-        evaluate(f"len(db.execute({PROJECT!r}, {{'id': {personal!r}, 'project': {garden!r}}})), db.sync.run()")
-        third.sync.run()
-        assert sent_to(third, places, *server) == sent_to(third, places, *style) == ["shop"]
-        assert not sent_to(third, places, *allergy)
-        assert sent_to(third, move_into(home, monkeypatch), *allergy) == ["garden"]

@@ -8,7 +8,7 @@ import memoradb
 from tests.cli.command import memoradb as command
 from tests.exchange.source_files import ADA, CHAT
 from tests.memory.model.changes import taken_back
-from tests.released.running import LAST_RELEASE, RELEASE_0_4, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_4, RELEASE_0_8, release_process
 
 MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"
 
@@ -83,23 +83,33 @@ def test_an_old_machine_that_joins_later_keeps_out_what_was_erased(old, tmp_path
         assert settle(new, old).keys() == left
 
 
-@pytest.mark.parametrize("old", [RELEASE_0_4], indirect=True)
-def test_former_texts_pass_through_the_old_one_and_its_own_corrections_are_recovered(old):
+@pytest.mark.parametrize("old", [RELEASE_0_8], indirect=True)
+def test_a_machine_before_the_last_release_is_told_to_upgrade_and_then_gets_every_write(old):
     with memoradb.open("new") as new:
-        id = new.memory.store("Ada lives in Paris").id
-        new.memory.update(id, "Ada lives in Rome")
-        new.sync.init("target")
-        old("db.sync.join('target')")
-        assert "Paris" not in old("str(db.execute('MATCH (m:Memory) RETURN properties(m)').rows)")
-        old(f"db.memory.update({id!r}, 'Ada lives in Oslo')")
-        old("db.memory.update(db.memory.store('Bo is 30').id, 'Bo is 31')")
-        assert settle(new, old).keys() == {"Ada lives in Oslo", "Bo is 31"}
-        assert taken_back(new) == [("corrected", "Ada lives in Paris", "Ada lives in Rome")]
+        old("db.memory.store('Ada likes tea'), db.sync.init('target')")
+        new.sync.join("target")
+        new.memory.store("Bo likes coffee")
+        new.sync.run()
+        old("db.memory.store('Cy likes juice').id")
+        assert "Upgrade MemoraDB on this machine" in old("refusal(db.sync.run)")
         old("db.close()")
+        with memoradb.open("old") as upgraded:
+            for db in (upgraded, new, upgraded):
+                db.sync.run()
+            assert len(new.execute(MEMORIES)) == 3
+            assert upgraded.execute(MEMORIES).rows == new.execute(MEMORIES).rows
+
+
+@pytest.mark.parametrize("old", [RELEASE_0_4], indirect=True)
+def test_the_corrections_of_a_machine_without_former_texts_are_recovered_after_its_upgrade(old):
+    old("db.memory.update(db.memory.store('Bo is 30').id, 'Bo is 31'), db.sync.init('target')")
+    old("db.close()")
+    with memoradb.open("new") as new:
+        new.sync.join("target")
         versions = "MATCH (m:Memory) RETURN m.version ORDER BY m.id"
         before = new.execute(versions).rows
         with memoradb.open("old") as upgraded:
             upgraded.sync.run()
             new.sync.run()
-            assert taken_back(new) == taken_back(upgraded) and taken_back(new)[1] == ("corrected", "Bo is 30")
+            assert taken_back(new) == taken_back(upgraded) == [("corrected", "Bo is 30")]
         assert new.execute(versions).rows == before

@@ -12,7 +12,6 @@ import memoradb
 from memoradb.cluster.local import LocalCluster
 from memoradb.core.errors import ArgumentError, DiskFull
 from memoradb.database import open_here
-from memoradb.exchange.importing import import_source
 from memoradb.memory import upgrading
 from memoradb.memory.upgrades import running
 from memoradb.storage.engine import Engine
@@ -179,14 +178,6 @@ def test_an_old_export_is_upgraded_on_arrival(written, ids, importing, tmp_path)
         check_upgraded(db, ids)
 
 
-def test_an_upgrade_that_a_cluster_has_had_does_not_wait_for_the_next_finalize(written, ids, tmp_path):
-    with memoradb.open(tmp_path / "new") as db:
-        db.memory.store("A store of today")
-        db.storage.may_upgrade = lambda: False
-        import_source(db, str(written[0] / "export.jsonl"))
-        check_upgraded(db, ids)
-
-
 def test_a_store_without_old_data_never_loads_the_upgrades(tmp_path):
     program = f"""
 import sys, memoradb
@@ -202,48 +193,35 @@ assert not [name for name in sys.modules if name.startswith("memoradb.memory.upg
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
 
 
-def test_a_machine_of_the_release_hears_nothing_of_an_upgrade(store, ids, tmp_path, monkeypatch):
-    def settle():
-        for _ in range(2):
-            new.sync.run()
-            old("db.sync.run()")
-        files = sorted(os.listdir("target/segments"))
-        assert new.sync.run().sent == old("db.sync.run().sent") == 0
-        assert sorted(os.listdir("target/segments")) == files
-        assert new.execute("MATCH (m:Memory) RETURN count(m.copy_of)").value() == 0
-
+def test_an_upgrade_causes_no_conflict_with_what_a_machine_of_the_release_has_sent(store, ids, tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
     shutil.copytree(store, "old")
-    with release_process(RELEASE_0_3, tmp_path) as old, memoradb.open(store) as new:
-        # The two copies meet after one was upgraded, and the other corrected.
+    # The two copies meet after one was upgraded, and the other corrected.
+    with release_process(RELEASE_0_3, tmp_path) as old:
         old(f"db.memory.update({ids['held']!r}, 'I got a booth for March 22', mode='correct'), db.sync.init('target')")
-        new.sync.join("target")
-        settle()
-        check_upgraded(new, ids)
-        assert "booth" in new.memory.get(ids["held"]).content
-        assert old(f"db.memory.get({ids['dentist']!r}).version") == new.memory.get(ids["dentist"]).version
-
         vet = old(f"db.memory.store({VET!r}, at='2024-03-15').id")
-        old(f"db.memory.update({ids['dentist']!r}, importance=5)")
-        new.memory.update(ids["unsure"], "We fly to Rome on May 2", mode="correct")
-        settle()
-        assert [new.memory.get(id).refers_to for id in (vet, ids["dentist"])] == [["2024-04-02"], ["2024-03-20"]]
-        assert old(f"db.memory.get({ids['unsure']!r}).refers_to") == ["2024-05-02"]
+        old("db.sync.run().sent")
+    with memoradb.open(store) as new, memoradb.open("old") as upgraded:
+        new.sync.join("target")
+        for db in (upgraded, new) * 2:
+            db.sync.run()
+        files = sorted(os.listdir("target/segments"))
+        assert new.sync.run().sent == upgraded.sync.run().sent == 0
+        assert sorted(os.listdir("target/segments")) == files
+        for db in (new, upgraded):
+            assert db.execute("MATCH (m:Memory) RETURN count(m.copy_of)").value() == 0
+            assert "booth" in db.memory.get(ids["held"]).content
+            assert [db.memory.get(id).refers_to for id in (vet, ids["dentist"])] == [["2024-04-02"], ["2024-03-20"]]
+        assert upgraded.memory.get(ids["dentist"]).version == new.memory.get(ids["dentist"]).version
 
 
-def test_a_cluster_upgrades_only_after_finalize(store, ids, tmp_path):
+def test_the_leader_of_a_cluster_upgrades_for_all_members(store, ids, tmp_path):
     (tmp_path / "1").mkdir()
     shutil.move(store, tmp_path / "1" / "data")
-    with LocalCluster(tmp_path, port=free_port, format=4) as cluster:
-        for member in cluster.members:
-            member.options.remove("--cluster-format=4")
-            member.stop()
-            cluster.settle()
-        with memoradb.connect(cluster[2].wire, read="linearizable", retry_seconds=60) as db:
-            assert db.memory.get(ids["dentist"]).refers_to == ["2023-03-20"]
-            assert "once the store is upgraded" in db.memory.move([ids["dentist"]], everywhere=True).note
-            assert command("cluster", "finalize", "--data", str(cluster[1].data)).exit_code == 0
-            eventually(lambda: db.memory.get(ids["dentist"]).refers_to == ["2024-03-20"])
-            check_upgraded(db, ids)
-            assert db.memory.move([ids["dentist"]], everywhere=True).note is None
+    with (
+        LocalCluster(tmp_path, port=free_port) as cluster,
+        memoradb.connect(cluster[2].wire, read="linearizable", retry_seconds=60) as db,
+    ):
+        eventually(lambda: db.memory.get(ids["dentist"]).refers_to == ["2024-03-20"])
+        check_upgraded(db, ids)

@@ -45,9 +45,6 @@ class Member:
     def gather(self, is_on: bool) -> None:
         self.is_gathering = is_on
 
-    def is_finalized(self) -> bool:
-        return True
-
     def delay_handover(self, is_busy: object) -> None:
         pass
 
@@ -285,12 +282,3 @@ def test_a_group_waits_for_as_many_writes_as_the_last_one_had() -> None:
         await eventually_async(lambda: not member.is_gathering)
 
     asyncio.run(scenario())
-
-
-def test_a_client_cannot_create_users_before_finalize() -> None:
-    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, token="the token of a test")
-    with memoradb.open(None) as database, running(database, config):
-        database.storage.is_finalized = lambda: False
-        client = memoradb.connect(config.http_url(), token=config.token)
-        with client, pytest.raises(errors.ConfigurationError, match="cluster finalize"):
-            client.execute("CREATE USER ada")

@@ -18,6 +18,7 @@ from memoradb.core.errors import (
 )
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.format_policy import LATEST_FORMAT
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.properties.undo import RECORD_BYTES
 from memoradb.storage.store.graph_store import GraphStore
@@ -399,7 +400,7 @@ def test_a_closed_engine_says_so_and_closing_twice_is_no_error() -> None:
 
 
 def test_an_ended_transaction_takes_nothing_more() -> None:
-    engine = Engine(GraphStore("00000000-0000-0000-0000-000000000000"), MemorySequencer(), MemoryVfs())
+    engine = Engine(GraphStore("00000000-0000-0000-0000-000000000000"), MemorySequencer(), MemoryVfs(), LATEST_FORMAT)
     transaction = engine.begin()
     transaction.view.create_nodes(1, [], {})
     assert transaction.commit().transaction == 1

@@ -161,7 +161,7 @@ def test_a_conversation_is_undone_and_brought_back(db, window, axe) -> None:
     page = window("timeline")
     expect(page.get_by_text("Nothing is remembered yet.")).to_be_visible()
     db.memory.store("Earlier", at="2024-03-01")
-    db.memory.storeAll([{"content": f"Stop {n}", "session": "Trip"} for n in range(7)])
+    db.memory.store_all([{"content": f"Stop {n}", "session": "Trip"} for n in range(7)])
     page.get_by_role("button", name="2 more").click()
     page.get_by_role("button", name="Undo conversation").click()
     expect(page.get_by_text("removed", exact=True)).to_have_count(7)

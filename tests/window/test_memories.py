@@ -87,7 +87,7 @@ def test_many_are_paged_merged_and_revived_and_text_stays_text(db, window, axe):
     expect(page.get_by_text("Nothing is remembered yet")).to_be_visible()
     markup = "<img src=x onerror=alert(1)><script>alert(1)</script>"
     texts = [markup, "שלום עולם", "long text " * 100_000, *(f"Note {number}" for number in range(50))]
-    db.memory.storeAll([{"content": text} for text in texts])
+    db.memory.store_all([{"content": text} for text in texts])
     page.get_by_label("Next page").click()
     expect(page.get_by_text("51 to 53 of 53")).to_be_visible()
     page.get_by_label("Select the whole page").check()

@@ -67,7 +67,7 @@ def test_the_graph_of_topics_grows_by_nine(db, window, axe):
     page = window("concepts")
     expect(page.get_by_text("No topics yet")).to_be_visible()
     items = [{"content": f"No. {i}", "about": "Ada", "concepts": f"<b>{i}"} for i in range(30)]
-    db.memory.storeAll([*items, {"content": "Far away", "concepts": ["<b>0", "far/#?"]}])
+    db.memory.store_all([*items, {"content": "Far away", "concepts": ["<b>0", "far/#?"]}])
     sized = re.compile(r", \d+ memor(y|ies)$")  # lines are buttons too
     expect(page.get_by_role("group", name="The map of topics").get_by_role("button", name=sized)).to_have_count(32)
     page.get_by_role("link", name="Explore from here").click()

@@ -21,7 +21,7 @@ from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.member import Member
 from memoradb.consensus.raft.core import NEVER
 from memoradb.consensus.raft.membership import Change, Configuration
-from memoradb.consensus.raft.messages import FORMAT
+from memoradb.consensus.raft.messages import FORMAT, OLDEST_FORMAT
 from memoradb.consensus.raft.ready import Role
 from memoradb.core.errors import DiskFull, StorageError
 from memoradb.core.rng import SeededRandom
@@ -74,7 +74,7 @@ class StorageHost:
         self._to_voter = Pipe(cluster.schedule, self._voter_runs, lambda said: self.node.turn(self._voter_hears, said))
         if begins is not None:
             listings = {number: Listing(ticket=str(number)) for number in begins.voters}
-            roster = Roster(listings, scenario.size + 1, 1 if scenario.older else FORMAT)
+            roster = Roster(listings, scenario.size + 1, OLDEST_FORMAT if scenario.older else FORMAT)
             found(self.vfs, PATH, GRAPH, Membership(begins, roster if scenario.managed else Roster()))
 
     # --- the machine
@@ -196,7 +196,6 @@ class StorageHost:
             lane.append(voter.jobs.pop(0))
             if len(lane) == 1:
                 self._plan(lane)
-        self.node.agreed_format = voter.roster.format
         outbox, voter.outbox = voter.outbox, []
         return outbox
 

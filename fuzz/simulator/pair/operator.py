@@ -39,8 +39,7 @@ class CommandOperator(Operator):
 
     @property
     def is_predictable(self) -> bool:
-        # A restart may take a member back to before the upgrade was finalised, where it cannot report a loss.
-        return not (self._command or self._committed.learners or self._cluster.scenario.older)
+        return not (self._command or self._committed.learners)
 
     def _work(self, _: None) -> None:
         cluster, command, now = self._cluster, self._command, self._committed

@@ -208,8 +208,6 @@ class Context:
     """The first notification of each kind and subject at run time; shared by the contexts of one statement."""
     is_nested: bool = False
     """Whether a procedure has issued the statement."""
-    endings: list[Callable[[], None]] | None = field(default=None, init=False, repr=False)
-    """What procedures have left for the end of the statement; None if it does not write in one transaction."""
     output_rows: Mapping[Operator, int] | None = field(default=None, init=False, repr=False)
     """The smaller batches into which the output of some operators is cut; see ``batch_size``."""
     step_sizes: dict[Operator, StepSize] | None = field(default=None, init=False, repr=False)

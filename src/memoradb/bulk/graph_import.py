@@ -108,10 +108,6 @@ class _Done:
     def note(self) -> list[Any]:
         """Encode the progress as the value of a graph note."""
         parts = [] if self.finished else [list(part) for part in self.parts]
-        # Between parts, the note keeps the form of 0.8.0. Within one, that release cannot decode it, nor skip rows.
-        boundary = [self.loaded_rows, self.pending_rows] if self.pending_rows else []
-        if self.checksum:
-            boundary = [self.loaded_rows, self.pending_rows, self.checksum]
         return [
             parts,
             self.relationship_parts,
@@ -120,7 +116,9 @@ class _Done:
             self.bad,
             self.bad_size,
             self.finished,
-            *boundary,
+            self.loaded_rows,
+            self.pending_rows,
+            self.checksum,
         ]
 
     def at(self, row: int, count: int) -> _Done:

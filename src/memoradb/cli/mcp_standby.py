@@ -42,7 +42,7 @@ class Standby(threading.Thread):
                     with call(holder, "prepare"):
                         self._prepare()
                 except Unreachable as error:
-                    if error.is_final:  # such as an older version, which grants no turns
+                    if error.is_final:  # a holder that refuses grants no turns
                         self._prepare()
 
     def _prepare(self) -> None:

@@ -87,7 +87,7 @@ def show_status(rules: list[Rule], database: HasMemory) -> None:
     """Print the rules and, for a caller who may apply them, what is due and what is put off."""
     show_rules(rules)
     if rules:
-        with suppress(MemoraDBError):  # it needs an administrator, and a server of 0.8.0 previews only a change
+        with suppress(MemoraDBError):  # it needs an administrator
             preview = database.memory.set_retention(dry_run=True)
             say(f"Due now: {preview.due:,}")
             _show_put_off(preview)

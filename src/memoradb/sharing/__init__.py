@@ -11,8 +11,8 @@ Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``
 - Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``knock`` is for hooks.
   ``members`` waits for a cluster's member, which no joiner may replace.
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
-  ``upgrade`` notices that the package was replaced, and ``older_programs`` keeps the format for the last release.
-- ``bulk`` forwards imports and exports, and ``older_imports`` refuses those that the last release would misread.
+  ``upgrade`` notices that the package was replaced.
+- ``bulk`` forwards imports and exports.
 - ``leaving`` dismisses a background holder.
 - ``stopping`` ends the processes that assistants have started.
 

@@ -29,9 +29,9 @@ def dismiss(directory: str) -> None:
 
         with suppress(Unreachable):
             connection, reply = ask(holder, "leave")
-            with connection:
-                connection.settimeout(LEAVING_SECONDS)
-                is_leaving = "leaving" in reply or connection.recv(1)  # version 0.1.0 agrees with a byte
-            end = monotonic() + LEAVING_SECONDS * bool(is_leaving)
+            connection.close()
+            if "leaving" not in reply:
+                return
+            end = monotonic() + LEAVING_SECONDS
             while (now := holder_of(directory)) and now.pid in (0, holder.pid) and monotonic() < end:
                 time.sleep(PAUSE_SECONDS)

@@ -24,7 +24,7 @@ from pyarrow import parquet
 
 from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
-from memoradb.bulk.open_tables.manifest import newest, read_manifest
+from memoradb.bulk.open_tables.manifest import read_manifest
 from memoradb.bulk.open_tables.places import place_at
 from memoradb.bulk.parquet import ParquetParts
 from memoradb.memql.lower.schema import Id, Schema
@@ -341,14 +341,6 @@ def test_uuids_are_refused_for_spark_before_anything_runs():
 def test_rows_without_both_ends_are_no_relationships(key):
     pytest.importorskip("sqlglot")
     check_rows_without_both_ends(key)
-
-
-def test_only_a_description_that_the_last_release_would_misread_has_the_new_format():
-    write("people", {"id": [1]})
-    for end, expected in ((1, 2), (None, 3)):
-        write("knows", {"src": [1, 1], "dst": [1, end]})
-        described({"Person": "people"}, {"KNOWS": "knows"})
-        assert newest(place_at(os.path.abspath("graph"))).format == expected
 
 
 def test_a_new_partition_is_checked_alone_and_stops_only_the_queries_on_its_table():

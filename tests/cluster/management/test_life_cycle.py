@@ -15,6 +15,7 @@ from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.cluster.management import admission
 from memoradb.cluster.management.admission import Application, take_seat
 from memoradb.cluster.roster import Contact
+from memoradb.consensus.raft.messages import FORMAT, OLDEST_FORMAT
 from memoradb.core.errors import AuthenticationError, MembershipRefused, MemoraDBError
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage
@@ -47,7 +48,7 @@ def test_a_cluster_keeps_its_data_through_upgrade_failover_and_recovery(tmp_path
         packed.extractall(tmp_path / "old")
     (tmp_path / "1").mkdir()
     stored = check(str(next(tmp_path.rglob("log")).parent.rename(tmp_path / "1" / "data")))
-    with LocalCluster(tmp_path, port=free_port, format=1) as cluster:
+    with LocalCluster(tmp_path, port=free_port, format=OLDEST_FORMAT) as cluster:
         assert cluster[3].state_hash()[1] == stored.state_hash
         upgrade(cluster)
         join_badly(cluster, monkeypatch)
@@ -57,31 +58,31 @@ def test_a_cluster_keeps_its_data_through_upgrade_failover_and_recovery(tmp_path
 
 def upgrade(cluster: LocalCluster) -> None:
     for member in cluster.members:
-        member.options.remove("--cluster-format=1")
+        member.options.remove(f"--cluster-format={OLDEST_FORMAT}")
     assert demonstrate(cluster, seconds=2)  # restarts the leader in the new format
-    assert "to format 9 first" in run(cluster[1], "finalize", status=1)
-    for member in [cluster[row["member"]] for row in cluster[1].status()["members"] if row["format"] == 1]:
+    assert f"to format {FORMAT} first" in run(cluster[1], "finalize", status=1)
+    for member in [cluster[row["member"]] for row in cluster[1].status()["members"] if row["format"] == OLDEST_FORMAT]:
         run(member, "drain", member.number)
         member.stop()
         cluster.settle()
         status, health = member.request("GET", "health")
         assert status == 503 and health["cluster"]["state"] in ("drained", "leaderless")
         run(member, "resume", member.number)
-    assert cluster[1].status()["format"] == 1
-    assert "uses format 9" in run(cluster[2], "finalize")
+    assert cluster[1].status()["format"] == OLDEST_FORMAT
+    assert f"uses format {FORMAT}" in run(cluster[2], "finalize")
     cluster.settle()
     assert "All members agree" in run(cluster[3], "verify")
 
 
 def join_badly(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    def join(name: str, token: str = cluster.token_file.read_text(), format: int = 9) -> int:
+    def join(name: str, token: str = cluster.token_file.read_text(), format: int = FORMAT) -> int:
         application = Application(Contact(format=format), (cluster[2].peer,), token, f"127.0.0.1:{free_port()}")
         return take_seat(str(cluster.root / name), application, print).number
 
     with pytest.raises(AuthenticationError):
         join("new", cluster.token_file.read_text()[:-32] + "0" * 32)
-    with pytest.raises(MembershipRefused, match="understands only 1"):
-        join("new", format=1)
+    with pytest.raises(MembershipRefused, match=f"understands only {OLDEST_FORMAT}"):
+        join("new", format=OLDEST_FORMAT)
     with monkeypatch.context() as crashing:
         crashing.setattr(admission, "write_identity", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
@@ -129,9 +130,9 @@ def recover(cluster: LocalCluster) -> None:
 
     assert "Nothing was changed" in run(survivor, "recover", status=1)
     run(survivor, "recover", "--accept-loss")
-    cluster[2].options.append("--cluster-format=1")
+    cluster[2].options.append(f"--cluster-format={OLDEST_FORMAT}")
     cluster[2].start(wait=False)
     survivor.start()  # with its old --join and token
-    assert "uses format 9, but this member understands only 1" in last_words(cluster[2])
+    assert f"uses format {FORMAT}, but this member understands only {OLDEST_FORMAT}" in last_words(cluster[2])
     assert nodes(survivor) == count
     assert json.loads(run(survivor, "status", "--json"))["cluster"] != old

@@ -14,6 +14,7 @@ from memoradb.cluster.management.status import Condition, Status
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.consensus.codec import Note
 from memoradb.consensus.raft.membership import Configuration
+from memoradb.consensus.raft.messages import FORMAT, OLDEST_FORMAT
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.log.superblock import read_superblock, write_superblock
@@ -26,11 +27,11 @@ IDS = count()
 
 
 class Managed(Replicas):
-    """Three members in format 1, of which the first leads."""
+    """Three members, by default in the format of the last release, of which the first leads."""
 
-    def __init__(self) -> None:
+    def __init__(self, format: int = OLDEST_FORMAT) -> None:
         super().__init__(0)
-        roster = Roster(dict.fromkeys((1, 2, 3), Listing()), 4, 1)
+        roster = Roster(dict.fromkeys((1, 2, 3), Listing()), 4, format)
         for id in roster.members:
             self.disks[id] = MemoryVfs(id)
             found(self.disks[id], PATH, GRAPH, Membership(Configuration((1, 2, 3)), roster))
@@ -120,15 +121,28 @@ def test_a_format_is_used_only_when_all_have_it_and_it_is_finalised(group):
             group[id].replica.manage(words.Describe(Condition(Contact(f"host{id}:1", format=format))))
         group.wait(4 * REPORT_TICKS)
 
-    offer(2, 2)
+    offer(FORMAT, FORMAT)
     assert group.run(2, "finalize").refusal == "UNREACHABLE"
-    offer(2, 2, 1)
-    assert group.run(2, "finalize").message == "Upgrade member 3 to format 2 first."
-    offer(2, 2, 2)
-    assert group[3].voter.roster.format == 1 and group[2].voter.roster.members[3].contact.peer == "host3:1"
+    offer(FORMAT, FORMAT, OLDEST_FORMAT)
+    assert group.run(2, "finalize").message == f"Upgrade member 3 to format {FORMAT} first."
+    offer(FORMAT, FORMAT, FORMAT)
+    assert group[3].voter.roster.format == OLDEST_FORMAT and group[2].voter.roster.members[3].contact.peer == "host3:1"
+    assert not group[3].replica.engine.has_latest_format()
     group.run(2, "finalize").check()
-    assert group[3].voter.roster.format == 2
-    assert group.run(2, "join", 0, "ticket", Contact(format=1)).refusal == "TOO_OLD"
+    group.wait(REPORT_TICKS)
+    assert group[3].voter.roster.format == FORMAT and group[3].replica.engine.has_latest_format()
+    assert group.run(2, "join", 0, "ticket", Contact(format=OLDEST_FORMAT)).refusal == "TOO_OLD"
+
+
+def test_a_format_before_that_of_the_last_release_is_raised_to_it():
+    group = Managed(format=3)
+    assert "one release at a time" in group.run(2, "join", 0, "ticket", Contact(format=OLDEST_FORMAT - 1)).message
+    group.wait(2 * REPORT_TICKS)
+    assert [group[id].voter.roster.format for id in (1, 2, 3)] == [OLDEST_FORMAT] * 3
+
+
+def test_a_member_has_not_the_latest_format_until_it_knows_its_roster():
+    assert not Roster().has_latest_format()
 
 
 @pytest.mark.parametrize("id", [1, 4])

@@ -15,7 +15,7 @@ from memoradb.cluster.peers.loop import Loop
 from memoradb.cluster.peers.network import Network
 from memoradb.cluster.roster import Contact, Listing, Roster
 from memoradb.consensus import codec
-from memoradb.consensus.raft.messages import AppendEntries, Entry, Heartbeat
+from memoradb.consensus.raft.messages import FORMAT, AppendEntries, Entry, Heartbeat
 from memoradb.server.peers.addresses import Purpose, dial, resolve, split_address
 from memoradb.server.peers.authority import Authority
 from memoradb.server.peers.tls import Credentials
@@ -32,7 +32,7 @@ class Node:
         self.pass_on = lambda purpose, _: self.passed.append(purpose)
         authority.install(path := str(root / self.address[-5:]), number)
         credentials = Credentials(path, authority.cluster, number)
-        self.network = Network(loop, self, credentials, self.address, Hello(self.address, path))
+        self.network = Network(loop, self, credentials, self.address, Hello(self.address, path, FORMAT))
 
     def reaches(self, number: int) -> bool:
         state = self.network.states().get(number)

@@ -1,8 +1,7 @@
 """Quiescent groups send no heartbeats and hold no elections."""
 
-from memoradb.consensus.codec import decode, encode
 from memoradb.consensus.raft.core import NEVER
-from memoradb.consensus.raft.messages import FORMAT, Heartbeat, HeartbeatReply, RequestVote
+from memoradb.consensus.raft.messages import Heartbeat, RequestVote
 from tests.consensus.cores import Group
 
 
@@ -74,21 +73,6 @@ def test_nobody_sleeps_while_somebody_is_behind() -> None:
     group.wait(100)
     assert group[3].core.is_quiet
     assert group[3].applied == ["a"]
-
-
-def test_a_group_with_an_older_member_never_falls_silent() -> None:
-    """The older member would mistake quiescence for a leader failure."""
-    group = Group(3, quiet_ticks=30)
-    group.elect(1)
-    for _ in range(100):
-        for server in group.servers.values():
-            server.member.tick()
-        while mail := group.collect():
-            group.mail = []
-            for message in mail:
-                is_older = isinstance(message, HeartbeatReply) and message.sender == 3
-                group.mail += group[message.to].hear(decode(encode(message, 1 if is_older else FORMAT)))
-    assert not any(server.core.is_quiet for server in group.servers.values())
 
 
 def test_a_request_for_votes_wakes_a_quiet_follower() -> None:

@@ -25,4 +25,4 @@ def test_a_rolling_upgrade_ends_in_the_new_format() -> None:
     upgrades = [fault("upgrade", 500 * id, 100, id) for id in (1, 2, 3)]
     too_early, in_time = (fault("command", at, 0, 1, level=0.8) for at in (800, 2_200))  # this level finalises
     cluster = simulate(1, *upgrades, too_early, in_time, length=3_000, storage=True, managed=True, older=3, clients=1)
-    assert [cluster.nodes[id].agreed_format for id in (1, 2, 3)] == [FORMAT] * 3
+    assert [cluster.nodes[id].host.voter.roster.format for id in (1, 2, 3)] == [FORMAT] * 3

@@ -35,7 +35,7 @@ def test_a_read_is_recorded_with_the_text_that_was_given_and_commits_nothing(db,
     (asked,) = db.memory.questions(memory=ferry.id, client="Phone")
     assert (asked.operation, asked.question, asked.place) == (name, wording, 1)
     assert [(m.content, m.now) for m in asked.memories] == [(FERRY, "The last ferry leaves at 20:10")]
-    assert [m.content for m in reader(db).askAgain(asked.number)] == ["The last ferry leaves at 20:10"]
+    assert [m.content for m in reader(db).ask_again(asked.number)] == ["The last ferry leaves at 20:10"]
     assert len(db.memory.questions()) == 1
     assert db.memory.questions(memory="Phone") == db.memory.questions(client="ferry") == []
 
@@ -44,7 +44,7 @@ def test_only_prompts_that_were_answered_are_recorded(db):
     for prompt in ("When does the last ferry leave?", "Rename this variable"):
         db.execute("CALL memory.remind($p, {session: 's'})", {"p": prompt}, options=Options(origin=Origin("hook")))
     (asked,) = db.memory.questions()
-    assert asked.memories == db.memory.askAgain(asked.number) != []
+    assert asked.memories == db.memory.ask_again(asked.number) != []
 
 
 def test_the_record_outlasts_a_restart_and_a_torn_line_and_holds_no_secret(db, tmp_path):
@@ -56,7 +56,7 @@ def test_the_record_outlasts_a_restart_and_a_torn_line_and_holds_no_secret(db, t
     with memoradb.open(tmp_path) as again:
         reader(again).recall("second")
         assert [(q.number, q.question[:6]) for q in again.memory.questions()] == [(2, "second"), (1, "ferry,")]
-        assert again.memory.askAgain(1)
+        assert again.memory.ask_again(1)
 
 
 def test_the_oldest_questions_are_dropped(db, tmp_path, monkeypatch):
@@ -66,15 +66,15 @@ def test_the_oldest_questions_are_dropped(db, tmp_path, monkeypatch):
     assert [q.number for q in db.memory.questions(limit=99)] == list(range(40, 8, -1))
     assert len(list((tmp_path / "questions").iterdir())) == question_log.FILES_MAX
     with pytest.raises(ArgumentError, match="not in the query log"):
-        db.memory.askAgain(8)
+        db.memory.ask_again(8)
 
 
 def test_recording_stays_off_until_it_is_resumed(db, tmp_path):
-    db.memory.recordQuestions(False)
+    db.memory.record_questions(False)
     db.close()
     with memoradb.open(tmp_path) as again:
         reader(again).recall("private")
-        again.memory.recordQuestions(True)
+        again.memory.record_questions(True)
         reader(again).recall("public")
         assert [q.question for q in again.memory.questions()] == ["public"]
 

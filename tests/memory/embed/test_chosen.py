@@ -61,7 +61,7 @@ def test_later_holders_recall_by_meaning_and_stay_silent_otherwise(tmp_path, ser
 @pytest.mark.parametrize("ending", ["resumed", "cancelled", "unmoved"])
 def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending, monkeypatch):
     with memoradb.open(tmp_path) as db:
-        first, *_ = db.memory.storeAll([{"content": f"text {number}"} for number in range(33)])
+        first, *_ = db.memory.store_all([{"content": f"text {number}"} for number in range(33)])
         run(tmp_path, "reembed", "a", "--endpoint", served.url)
         served.refuse = lambda model, input: model == "bb" and "text 32" in input and 429
         assert "429" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
@@ -96,7 +96,7 @@ def test_long_texts_that_a_server_fails_on_are_shortened(served, status):
 def test_a_switch_finishes_without_the_texts_that_always_fail(tmp_path, served, monkeypatch):
     monkeypatch.setattr("memoradb.memory.embed.upkeep.REFUSALS_MAX", 1)
     with memoradb.open(tmp_path) as db:
-        db.memory.storeAll([{"content": text} for text in ("a dog barks", "bad weather", "bad luck")])
+        db.memory.store_all([{"content": text} for text in ("a dog barks", "bad weather", "bad luck")])
         run(tmp_path, "reembed", "a", "--endpoint", served.url)
         served.refuse = lambda model, input: model == "bb" and any(text.startswith("bad") for text in input) and 500
         assert re.search(r"uses bb\.\n.*: 2\n$", run(tmp_path, "reembed", "bb", "--endpoint", served.url))

@@ -34,7 +34,7 @@ def db():
 
 
 def test_what_is_there_and_what_comes_later_gets_a_vector(db: memoradb.Database):
-    db.memory.storeAll([{"content": f"text {number}"} for number in range(BATCH + 3)])
+    db.memory.store_all([{"content": f"text {number}"} for number in range(BATCH + 3)])
     upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
     until_idle(upkeep)
     assert len(vectors(db)) == BATCH + 3
@@ -59,7 +59,7 @@ def test_a_follower_embeds_nothing_until_it_leads(db: memoradb.Database, monkeyp
 def test_a_text_that_fails_keeps_no_other_waiting_and_is_skipped_until_it_changes(db: memoradb.Database, caplog: Any):
     upkeep = VectorUpkeep(db, FunctionEmbedder(lengths))
     assert upkeep.step() is None
-    db.memory.storeAll([{"content": text} for text in ("one", "bad", "two")])
+    db.memory.store_all([{"content": text} for text in ("one", "bad", "two")])
     for _ in range(4):
         upkeep.step()
     assert set(vectors(db)) == {"one", "two"} and (upkeep.waiting, upkeep.skipped) == (1, 0)
@@ -149,7 +149,7 @@ def test_a_memory_that_changes_while_it_is_embedded_gets_no_outdated_vector(db: 
         db.execute("MATCH (m {content: 'gone'}) DELETE m")
         return lengths(texts)
 
-    db.memory.storeAll([{"content": text} for text in ("old", "gone", "kept")])
+    db.memory.store_all([{"content": text} for text in ("old", "gone", "kept")])
     db.execute("CREATE (:Memory {content: [1]}), (:Memory)")
     upkeep = VectorUpkeep(db, FunctionEmbedder(meddling))
     upkeep.step()
@@ -173,7 +173,7 @@ def test_a_batch_of_vectors_enters_the_index_together(db: memoradb.Database, mon
     db.memory.store("first")
     until_idle(upkeep)
     monkeypatch.delattr("memoradb.storage.vector.vector_index.VectorIndex.replace")
-    db.memory.storeAll([{"content": f"text {number}"} for number in range(BATCH)])
+    db.memory.store_all([{"content": f"text {number}"} for number in range(BATCH)])
     until_idle(upkeep)
     search = "MATCH (m:Memory) SEARCH m IN (VECTOR INDEX memory_embedding FOR [1.0, 0.0] LIMIT 99) RETURN count(*)"
     assert db.execute(search).value() == BATCH + 1

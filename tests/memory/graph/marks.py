@@ -8,5 +8,4 @@ from memoradb.memory.graph.erased import Erased
 def marks_in(notes):
     """Return the marks of a store that has only these notes."""
     context = Having(writer=Having(put_note=notes.__setitem__))
-    state = Having(engine=Having(storage=Having(may_upgrade=lambda: True)))
-    return Erased(Having(context=context, state=state, notes=notes, written_notes=notes))
+    return Erased(Having(context=context, notes=notes, written_notes=notes))

@@ -43,7 +43,7 @@ class MemoryAdapter:
 
         def work(tx):
             # `store` refuses an empty text, and the kit has empty messages: the text is emptied afterwards.
-            stored = tx.memory.storeAll([memory | {"content": memory["content"] or "-"} for memory in memories])
+            stored = tx.memory.store_all([memory | {"content": memory["content"] or "-"} for memory in memories])
             own = [{"content": m["content"], "data": json.dumps(d)} for m, d in zip(memories, data, strict=True)]
             rows = [{"id": memory.id, "own": values} for memory, values in zip(stored, own, strict=True)]
             tx.execute("UNWIND $rows AS row MATCH (m:Memory {id: row.id}) SET m += row.own", {"rows": rows})

@@ -43,7 +43,15 @@ from tests.memory.life.facts import FACTS, UNRELATED
 from tests.memory.life.judging import Judge, doubts, text_of, unmarked
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
 from tests.memory.sync.stores import settle
-from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7
+from tests.released.running import (
+    LAST_RELEASE,
+    RELEASE_0_3,
+    RELEASE_0_4,
+    RELEASE_0_5,
+    RELEASE_0_6,
+    RELEASE_0_7,
+    RELEASE_0_8,
+)
 from tests.sync.folders import manual
 from tests.traces import traces
 
@@ -631,7 +639,9 @@ def test_one_life_with_each_private_turn_and_erasure(life):
     _keeps_its_secrets(life)
 
 
-@pytest.mark.parametrize("release", [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, LAST_RELEASE])
+@pytest.mark.parametrize(
+    "release", [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, LAST_RELEASE]
+)
 def test_a_life_that_began_in_an_earlier_release(release, life):
     sources = write_earlier_store(release, life.folder / "laptop", FACTS["word"], private="hushed", erased="vanished")
     life.begin("word", "fact", ["prompt"], None)

@@ -16,7 +16,6 @@ from tests.memory.correcting.claims import CLAIM, QUESTION, SAID, corrected, lin
 from tests.memory.life.computer import QUERY
 from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store, settle
-from tests.released.running import LAST_RELEASE, release_process
 
 PASSWORD = "plumtree88"
 WITH_PASSWORD = f"Log in to the printer with {PASSWORD}, it is on floor two."
@@ -256,16 +255,3 @@ def test_an_export_of_one_space_keeps_what_another_has_taken_back(stores, tmp_pa
     bring(copy, path)
     text = copy.memory.context("Who has the keys to the printer?", space="team").text
     assert PASSWORD not in original + text and len(lines(text)) == len(lines(original)) == (story == "evidence")
-
-
-def test_the_last_release_reads_the_file_as_before_and_passes_it_on(stores, tmp_path):
-    original = stores()
-    for story in ("with an aside", "a password"):
-        STORIES[story](original)
-    path = export(original, tmp_path)
-    with release_process(LAST_RELEASE, tmp_path) as evaluate:
-        importing = "__import__('importlib').import_module('memoradb.exchange.importing')"
-        assert evaluate(f"{importing}.import_source(db, {str(path)!r}).exit_status") == 0
-        assert "Priya" in evaluate("db.memory.context('Who has the keys?').text")
-    with memoradb.open(tmp_path / "old") as upgraded:
-        assert told(upgraded) == told(original)

@@ -111,7 +111,7 @@ def test_a_model_gets_only_its_size():
     with serve(mcp=True) as served:
         memory = served.database.memory
         updated = memory.update(memory.store(OLD).id, NEW)
-        memory.setPolicy(allow_query=True)
+        memory.set_policy(allow_query=True)
 
         async def ask(client):
             query = "MATCH (m:Memory) RETURN m.former, m, properties(m), toStringOrNull(m.former)"

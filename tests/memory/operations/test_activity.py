@@ -82,13 +82,13 @@ def test_a_clients_changes_are_undone_together_or_not_at_all(db):
     phone.forget(tea.id)
     toast = db.memory.update(bread.id, "Toast")
     with pytest.raises(ArgumentError, match="changed again"):
-        db.memory.undoSince(first)
+        db.memory.undo_since(first)
     assert current(db) == ["Jam", "Toast"]
     db.memory.undo(toast.transaction)
-    undone = db.memory.undoSince(first)
+    undone = db.memory.undo_since(first)
     assert current(db) == ["Jam", "Tea"]
     with pytest.raises(ArgumentError, match="no change left"):
-        db.memory.undoSince(first)
+        db.memory.undo_since(first)
     db.memory.undo(undone.transaction)
     assert current(db) == ["Bread", "Jam"]
 
@@ -102,14 +102,14 @@ def test_undoing_a_session_restores_what_it_replaced_and_spares_other_sessions(d
     store("Newer", session="s", supersedes=store("New", session="s", supersedes=old).id)
     store("Three", session="t", supersedes=store("Two", session="s", supersedes=one).id)
     store("Sun", session="s", supersedes=rain)
-    db.memory.storeAll([{"content": "Both", "session": "s"}, {"content": "Both", "session": "t"}])
+    db.memory.store_all([{"content": "Both", "session": "s"}, {"content": "Both", "session": "t"}])
     db.memory.update(store("Locked", session="s").id, locked=True)
     before, position = current(db), db.storage.position
-    undone = db.memory.undoSession("s")
+    undone = db.memory.undo_session("s")
     assert current(db) == ["Both", "Locked", "Old", "Paris", "Rain", "Sun", "Three"]
     assert (len(undone.kept), len(undone.restored), db.storage.position) == (2, 3, position + 1)
     with pytest.raises(ArgumentError, match="nothing left"):
-        db.memory.undoSession("s")
+        db.memory.undo_session("s")
     db.memory.undo(undone.transaction)
     assert current(db) == before
 

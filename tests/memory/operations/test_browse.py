@@ -17,7 +17,7 @@ def db():
     clock = ManualClock(1_749_983_400 * 1_000_000_000)
     with memoradb.open(None, clock=clock, random=SeededRandom(1)) as db:
         db.memory.store("first", speaker="Ada", session="s", importance="high")
-        db.memory.storeAll(
+        db.memory.store_all(
             [
                 {"content": "long ago", "at": "2020-01-01", "type": "decision"},
                 {"content": "before", "at": "2025-01-01", "type": "skill", "confidence": 1, "about": ["Ada"]},

@@ -87,7 +87,7 @@ def test_only_a_changed_subject_is_replayed(tmp_path: Any, monkeypatch: pytest.M
 def test_sampling_does_not_change_the_recent_memories(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):
     db.execute("CREATE (:Memory {id: 'undated', content: 'x', status: 'active'})")
     ends = (None, None, "2001")
-    db.memory.storeAll([{"content": f"n{n}", "at": str(1990 + n * 3 % 7), "valid_to": ends[n % 3]} for n in range(30)])
+    db.memory.store_all([{"content": f"n{n}", "at": str(1990 + n * 3 % 7), "valid_to": ends[n % 3]} for n in range(30)])
     expected = db.memory.recent(limit=99)
     monkeypatch.setattr(browse, "SAMPLED_MIN", 0)
     monkeypatch.setattr(browse, "SAMPLE", 12)
@@ -109,7 +109,7 @@ def test_spellings_are_one_predicate_and_spaces_are_apart(db: memoradb.Database)
 
 @pytest.mark.parametrize(("predicate", "functional"), [("lives in", False), ("works in", True)])
 def test_a_declaration_applies_to_stored_facts_until_undone(db: memoradb.Database, predicate: str, functional: bool):
-    db.memory.storeAll([move("Paris", "2019", predicate=predicate), move("Rome", "2021", predicate=predicate)])
+    db.memory.store_all([move("Paris", "2019", predicate=predicate), move("Rome", "2021", predicate=predicate)])
     declared = db.memory.declare(predicate, functional=functional)
     assert len(values(db)) == 2 - functional
     db.memory.undo(declared.transaction or 0)
@@ -138,7 +138,7 @@ def test_a_fact_that_was_over_when_told_ends_no_other(db: memoradb.Database):
 def test_what_has_ended_is_left_out_from_that_moment_unless_asked(db: memoradb.Database):
     memory, soon = db.memory, db.execute("RETURN datetime() + duration('PT1S')").value()
     memory.pin(memory.store("Ada lives on a boat", valid_to=soon).id)
-    memory.storeAll([move("Paris", "2019"), move("Rome", soon)])
+    memory.store_all([move("Paris", "2019"), move("Rome", soon)])
     assert (len(memory.recall("Ada lives")), values(db)) == (3, ["Paris"])
     tick(CLOCK)
     assert texts(memory.recall("Ada lives on a boat", limit=1)) == texts(memory.recent()) == ["Ada lives in Rome"]
@@ -152,7 +152,7 @@ def test_what_has_ended_is_left_out_from_that_moment_unless_asked(db: memoradb.D
 def test_many_facts_of_one_subject_take_linear_work(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch, years: int):
     settled, settle = list[int](), facts.settle
     monkeypatch.setattr(facts, "settle", lambda some, *a, **k: settled.append(len(some)) or settle(some, *a, **k))
-    stored = db.memory.storeAll([move(f"Town {n}", str(1000 + n % years)) for n in range(300)])
+    stored = db.memory.store_all([move(f"Town {n}", str(1000 + n % years)) for n in range(300)])
     assert db.execute("MATCH ()-[r:CONTRADICTS]->() RETURN count(r)").value() <= 300 * facts.RIVALS_MAX
     db.memory.forget([one.id for one in stored[:20]])
     lives(db, "Rome", "1100-06")
@@ -166,13 +166,13 @@ def test_what_was_retracted_returns_only_on_purpose(db: memoradb.Database):
     lives(db, "Oslo", supersedes=wrong)
     captured = {"content": "ada lives in rome.", "speaker": "user", "key": "k", "at": "2024"}
     for item in (captured, move("rome", predicate="residence", content="Her home is Rome")):
-        assert [(one.status, one.id) for one in memory.storeAll([item])] == [("rejected", wrong)]
+        assert [(one.status, one.id) for one in memory.store_all([item])] == [("rejected", wrong)]
     document = {"items": [captured], "title": None, "id": None, "revised": None}
     assert db.execute("CALL memory.adopt([$d]) YIELD added, forgotten", {"d": document}).rows == [(0, 1)]
     node = {"labels": ["Memory"], "properties": captured | {"id": "x"}, "same_key": []}
     assert db.execute("CALL memory.restore([$n], []) YIELD added, forgotten", {"n": node}).rows == [(0, 1)]
     others = [move("Rome", space="novel"), move("Rome", "1999"), captured | {"speaker": "Cy"}]
-    assert {one.status for one in memory.storeAll(others)} == {"created"}
+    assert {one.status for one in memory.store_all(others)} == {"created"}
     tick(CLOCK)
     assert lives(db, "Rome", supersedes=wrong).status == memory.store("Ada lives in Rome", at="2025").status
     assert values(db) == ["Rome"]
@@ -221,7 +221,7 @@ def test_a_span_is_undone_as_one_and_that_can_be_undone(db: memoradb.Database):
     kept, since = db.memory.store("kept"), tick(CLOCK)
     db.memory.undo(corrections(db, 25, 12, Random(2))[1][-1])
     until, later = tick(CLOCK), db.memory.store("later")
-    before, undone = state(db), db.memory.undoSpan(since, until)
+    before, undone = state(db), db.memory.undo_span(since, until)
     assert state(db).keys() == {kept.id, later.id}
     db.memory.undo(undone.transaction or 0)
     assert state(db) == before
@@ -242,8 +242,8 @@ def test_a_span_stays_where_something_later_stands_on_it(db: memoradb.Database, 
     }[reason]()
     before = state(db)
     with pytest.raises(ArgumentError, match=reason):
-        memory.undoSpan(since, until)
+        memory.undo_span(since, until)
     assert state(db) == before
     memory.undo(later.transaction)
-    memory.undoSpan(since, until)
+    memory.undo_span(since, until)
     assert texts(memory.recent()) == ["one", "so, earlier"]

@@ -43,7 +43,7 @@ def test_a_hold_suspends_expiry_and_refuses_forgetting(memory, model, clock):
     ):
         with pytest.raises(ArgumentError, match="hold"):
             refused()
-    assert memory.undoSession("s").kept == [id]
+    assert memory.undo_session("s").kept == [id]
     model.update(id, "A signed contract")
     clock.advance(900 * DAY)
     assert found(memory, "contract") == [id] and memory.lifecycle(id).strength == 1

@@ -43,7 +43,7 @@ def known(memory):
     ],
 )
 def test_each_rule_withholds_what_it_names_and_only_a_person_undoes_it(db, model, rule, matching):
-    changed = db.memory.setPolicy(**rule)
+    changed = db.memory.set_policy(**rule)
     assert (model.store("One", **matching).status, db.memory.store("Two").status) == ("pending", "created")
     with pytest.raises(ArgumentError, match="Only the user"):
         model.undo(changed.transaction)
@@ -55,14 +55,14 @@ def test_each_rule_withholds_what_it_names_and_only_a_person_undoes_it(db, model
 def test_the_old_memory_holds_until_its_successor_is_approved(db, model, way):
     given = {"fact": LIVES | {"object": "Bonn", "at": "2020"}, "key": {"key": "home"}}.get(way, {})
     old = db.memory.store("In Bonn", **given).id
-    db.memory.setPolicy(models=True)
+    db.memory.set_policy(models=True)
     if way == "later":
         model.store("In Rome")
     if way in ("correct", "changed"):
         new = model.update(old, "In Rome", mode=way)
     else:
         new = model.store("In Rome", **(LIVES | {"object": "Rome"} if way == "fact" else given or {"supersedes": old}))
-    db.memory.keepAll(new.id)
+    db.memory.keep_all(new.id)
     (case,) = db.memory.review().cases
     assert (new.status, case.kind, known(model)) == ("pending", "pending", ["In Bonn"])
     assert way == "fact" or case.why == 'It replaces "In Bonn"'
@@ -77,7 +77,7 @@ def test_the_old_memory_holds_until_its_successor_is_approved(db, model, way):
 
 
 def test_no_change_by_a_model_releases_a_memory(db, model):
-    db.memory.setPolicy(models=True)
+    db.memory.set_policy(models=True)
     for change in (
         lambda id: model.update(id, pinned=True),
         lambda id: model.forget(id, "archive"),
@@ -95,7 +95,7 @@ def test_no_change_by_a_model_releases_a_memory(db, model):
 def test_existing_proposals_are_withheld_too(db, model):
     model.store("In Bonn", object="Bonn", at="2020", **LIVES)
     model.store("In Rome", object="Rome", proposed=True, **LIVES)
-    changed = db.memory.setPolicy(proposed=True)
+    changed = db.memory.set_policy(proposed=True)
     assert (changed.withheld, known(model)) == (1, ["In Bonn"])
     db.memory.undo(changed.transaction)
     assert known(model) == ["In Rome"]

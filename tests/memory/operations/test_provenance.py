@@ -64,8 +64,8 @@ def test_a_decision_is_stale_until_it_is_checked_or_the_change_is_undone(db, pro
     assert stale(db, since=datetime.now(UTC)) == {}
     for id in (middle, decision):
         assert stale(db) == stale(db, since=before) == stale(db, since="1900") == {decision: {source: problem}}
-        checked = db.memory.markChecked(id)
-        assert (checked.ids, stale(db), db.memory.markChecked(id).ids) == ([id], {}, [])
+        checked = db.memory.mark_checked(id)
+        assert (checked.ids, stale(db), db.memory.mark_checked(id).ids) == ([id], {}, [])
         db.memory.undo(checked.transaction)
     db.memory.undo(changed.transaction)
     assert stale(db) == {}
@@ -152,7 +152,7 @@ def test_bad_input_changes_nothing(db):
         with pytest.raises((ArgumentError, EntityNotFound), match=message):
             db.memory.store("The ferry leaves at 21:40", **options)
     with pytest.raises(EntityNotFound):
-        db.memory.markChecked([decision, "nothing"])
+        db.memory.mark_checked([decision, "nothing"])
     assert db.memory.why(decision) == before
 
 
@@ -162,7 +162,7 @@ def link(db, pairs):
 
 
 def test_derivations_may_be_deep_and_wide(db):
-    ids = [one.id for one in db.memory.storeAll([{"content": f"Note {i}"} for i in range(1_500)])]
+    ids = [one.id for one in db.memory.store_all([{"content": f"Note {i}"} for i in range(1_500)])]
     link(db, pairwise(ids))
     deep = db.memory.store("Deep", type="decision", based_on=ids[0]).id
     wide = db.memory.store("Wide", type="decision", based_on=ids, session="one").id
@@ -176,7 +176,7 @@ def test_derivations_may_be_deep_and_wide(db):
 @pytest.mark.parametrize("seed", range(4))
 def test_random_graphs_with_cycles_agree_with_path_queries(db, seed):
     chance = random.Random(seed)
-    ids = [one.id for one in db.memory.storeAll([{"content": f"Do {i}", "type": "decision"} for i in range(20)])]
+    ids = [one.id for one in db.memory.store_all([{"content": f"Do {i}", "type": "decision"} for i in range(20)])]
     link(db, [chance.choices(ids, k=2) for _ in range(24)] + [ids[:2], ids[1::-1]])
     own, gone = dict.fromkeys(ids, 3), chance.sample(ids, 3)
     for id in chance.choices(ids, k=30):
@@ -199,7 +199,7 @@ def test_a_kept_result_follows_links_properties_and_time(monkeypatch):
         for change, problem in (
             (lambda: None, None),
             (lambda: clock.advance(10**14), "expired"),
-            (lambda: db.memory.markChecked(decision), None),
+            (lambda: db.memory.mark_checked(decision), None),
             (lambda: db.memory.forget(source), "retracted"),
             (lambda: db.execute("MATCH ()-[r:BASED_ON]->() DELETE r"), None),
         ):

@@ -61,9 +61,9 @@ def test_keeping_all_leaves_what_came_later_or_needs_a_decision(db):
     last, later = db.memory.store("Cy paints"), db.memory.store("Dee runs", space="sport").id
     db.memory.store("Written by hand", source="human_curation")
     before = cases(db)
-    db.memory.undo(db.memory.keepAll(last.id).transaction)
+    db.memory.undo(db.memory.keep_all(last.id).transaction)
     assert cases(db) == before
-    db.memory.keepAll(last.id)
+    db.memory.keep_all(last.id)
     assert cases(db) == [("conflict", [plain, rival]), ("proposal", [guess]), ("due", [due]), ("new", [later])]
     db.memory.undo(last.transaction)
     for _, ids in cases(db):
@@ -82,7 +82,7 @@ def test_a_memory_waits_again_when_a_model_changes_it(db):
     assert cases(db) == [("changed", [id])]
     with pytest.raises(ArgumentError, match="no longer at version 1"):
         db.memory.decide(id, "keep", expected=[1])
-    db.memory.keepAll(db.memory.review().newest)
+    db.memory.keep_all(db.memory.review().newest)
     assert cases(db) == []
 
 
@@ -108,7 +108,7 @@ def test_the_winners_of_conflicts_meet_each_other(db):
     ],
 )
 def test_what_two_speakers_say_is_paired_by_its_wording(db, old, new, kind):
-    db.memory.keepAll(db.memory.store(old, speaker="Cy").id)
+    db.memory.keep_all(db.memory.store(old, speaker="Cy").id)
     db.memory.store(new, speaker="Dee")
     assert [found for found, _ in cases(db)] == [kind]
 
@@ -141,7 +141,7 @@ def test_of_two_deciders_the_second_is_refused(db, verdict):
 def test_proposals_expire_unchanged_but_conflicts_do_not():
     clock = ManualClock(1_750_000_000 * 10**9)
     with memoradb.open(clock=clock) as db:
-        db.memory.setPolicy(proposed=True, days=2)
+        db.memory.set_policy(proposed=True, days=2)
         rivals = [db.memory.store(place, object=place, **LIVES).id for place in ("Rome", "Bonn")]
         guess = db.memory.store("Bo rows", proposed=True, at="2001").id
         db.memory.store("Cy paints")
@@ -153,7 +153,7 @@ def test_proposals_expire_unchanged_but_conflicts_do_not():
 
 def test_duplicates_are_short_and_of_one_space(db):
     text = "The blue key opens the garden shed. "
-    db.memory.storeAll([{"content": text}, {"content": text, "space": "other"}, {"content": text + "\n\nMore." * 500}])
+    db.memory.store_all([{"content": text}, {"content": text, "space": "other"}, {"content": text + "\n\nMore." * 500}])
     assert [kind for kind, _ in cases(db)] == ["new"] * 3
 
 
@@ -163,7 +163,7 @@ def test_other_graphs_have_nothing_to_review_and_no_topics(db):
 
 
 def test_topics_are_paged_by_the_current_memories_they_share(db):
-    db.memory.storeAll([{"content": f"Note {i}", "about": "Ada", "concepts": f"it's {i % 11}"} for i in range(12)])
+    db.memory.store_all([{"content": f"Note {i}", "about": "Ada", "concepts": f"it's {i % 11}"} for i in range(12)])
     db.memory.store("Without her", concepts="it's 0")
     db.memory.forget(db.memory.store("Wrong", about=["Ada", "Bo"]).id)
     first, second = db.memory.topics(near="ADA"), db.memory.topics(near="Ada", skip=9)

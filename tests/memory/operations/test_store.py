@@ -77,7 +77,7 @@ def test_several_at_once_are_the_same_as_one_by_one(two_stores: Any, items: list
     for db in two_stores:  # reused to keep their plan caches
         db.execute("MATCH (n) DETACH DELETE n")
     answers = [one_by_one.memory.store(**item) for item in items]
-    both = at_once.memory.storeAll(items[:cut]) + at_once.memory.storeAll(items[cut:])
+    both = at_once.memory.store_all(items[:cut]) + at_once.memory.store_all(items[cut:])
     for one, other in zip(answers, both, strict=True):
         assert one.status == other.status
     assert told(at_once) == told(one_by_one)
@@ -109,7 +109,7 @@ def test_a_session_keeps_the_order_in_which_things_were_said():
     with a_store() as db:
         for part in ("one", "two"):
             db.memory.store(part, session="s")
-        db.memory.storeAll([{"content": part, "session": "s", "type": "fact"} for part in ("three", "four")])
+        db.memory.store_all([{"content": part, "session": "s", "type": "fact"} for part in ("three", "four")])
         db.memory.store("five", session="s")
         text = "MATCH p = ({content: 'one'})-[:NEXT*]->({content: 'five'}) RETURN [m IN nodes(p) | m.content]"
         assert db.execute(text).value() == ["one", "two", "three", "four", "five"]
@@ -175,7 +175,7 @@ def test_nothing_is_more_reliable_than_what_it_derives_from():
 def test_what_cannot_be_is_refused_and_leaves_nothing(given: dict[str, Any], error: type[MemQLError], says: str):
     with a_store() as db:
         with pytest.raises(error) as caught:
-            db.memory.storeAll([{"content": "before"}, {"content": "text", **given}])
+            db.memory.store_all([{"content": "before"}, {"content": "text", **given}])
         assert says in str(caught.value)
         assert db.execute("MATCH (n) RETURN count(n)").value() == 0
 
@@ -234,7 +234,7 @@ def test_conflicting_and_retracted_texts_come_with_source_and_trust():
 def test_a_repeated_text_adds_its_names_and_its_reason():
     db = memoradb.open()
     db.memory.store("They met", about="Ada")
-    db.memory.storeAll([{"content": "They met", "about": ["ada", "Bo"], "reason": "from a diary"}])
+    db.memory.store_all([{"content": "They met", "about": ["ada", "Bo"], "reason": "from a diary"}])
     assert db.execute("MATCH (:Memory)-[:ABOUT]->(e) RETURN e.name ORDER BY e.name").column("e.name") == ["Ada", "Bo"]
     assert db.execute("MATCH (e:Episode) CALL db.history(e) YIELD reason RETURN reason").value() == "from a diary"
     db.close()
@@ -243,8 +243,8 @@ def test_a_repeated_text_adds_its_names_and_its_reason():
 def test_a_batch_lists_similar_memories_on_request():
     db = memoradb.open(None)
     old = db.memory.store("Ada lives in Paris").id
-    assert db.memory.storeAll([{"content": "Ada lives near Paris"}])[0].similar == []
-    moved, other = db.memory.storeAll([{"content": "Ada lives in Rome"}, {"content": "Tea is ready"}], similar=True)
+    assert db.memory.store_all([{"content": "Ada lives near Paris"}])[0].similar == []
+    moved, other = db.memory.store_all([{"content": "Ada lives in Rome"}, {"content": "Tea is ready"}], similar=True)
     assert old in [one.id for one in moved.similar] and other.similar == []
 
 
@@ -254,7 +254,7 @@ def test_the_statements_of_a_batch_do_not_grow_with_it():
     counts = []
     for size in (3, 300):
         with patch.object(Call, "rows", autospec=True, side_effect=Call.rows) as rows:
-            db.memory.storeAll([{"content": f"{i} of {size}", "session": str(size)} for i in range(size)])
+            db.memory.store_all([{"content": f"{i} of {size}", "session": str(size)} for i in range(size)])
         counts.append(rows.call_count)
     db.close()
     assert counts[0] == counts[1]

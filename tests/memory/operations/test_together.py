@@ -62,7 +62,7 @@ def test_withheld_corrections_and_split_wordings_keep_expiry_and_sources(memory,
     for _ in range(2):
         plan = memory.store("Stay in", type="decision", based_on=source, valid_to="2030").id
     (part,) = memory.split(plan).ids
-    memory.setPolicy(models=True)
+    memory.set_policy(models=True)
     memory.approve(new := model.update(plan, "Stay at home").id)
     assert memory.lifecycle(new).expires and memory.lifecycle(part).expires
     assert [one.id for one in memory.why(new)] == [new, source]
@@ -71,7 +71,7 @@ def test_withheld_corrections_and_split_wordings_keep_expiry_and_sources(memory,
 def test_models_find_nothing_withheld_in_the_past_or_in_statistics(memory, model, clock):
     moved(model, "Rome", proposed=True)
     clock.advance(2 * DAY)
-    memory.setPolicy(proposed=True)
+    memory.set_policy(proposed=True)
     model.store("A guess", proposed=True, space="guesses")
     assert memory.facts("Ada", believed="2026-01-02") and not model.facts("Ada", believed="2026-01-02")
     assert memory.statistics().spaces and not model.statistics().spaces
@@ -107,7 +107,7 @@ def test_imported_facts_settle_among_the_stored_ones(db, memory):
 @pytest.mark.parametrize("seed", range(2))
 def test_mixed_changes_are_remembered_and_can_be_undone(seed, db, memory, clock):
     chance, ids = Random(seed), [moved(memory, "Rome", "2019").id]
-    memory.setPolicy(proposed=True)
+    memory.set_policy(proposed=True)
     changes = [
         *[lambda _: moved(memory, f"T{len(ids)}", chance.choice(("2020", "2021", None)), proposed=len(ids) % 3 == 0)]
         * 3,
@@ -129,5 +129,5 @@ def test_mixed_changes_are_remembered_and_can_be_undone(seed, db, memory, clock)
             assert memory.facts("Ada", believed=then) == facts == memory.facts(believed=then)
         past.append((at_instant(day * DAY + 10**9, 0), memory.facts("Ada")))
         assert {fact.id for fact in past[-1][1]} == {one.id for one in memory.recent(types="fact", limit=99)}
-    memory.undoSpan("2026-01-01 12:00")
+    memory.undo_span("2026-01-01 12:00")
     assert memory.facts("Ada", which="all") == before

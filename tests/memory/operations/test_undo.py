@@ -57,7 +57,7 @@ def change_something(db: memoradb.Database, chance: Random, step: int) -> int | 
 @pytest.mark.parametrize("seed", range(3))
 def test_all_changes_can_be_undone_whatever_the_order(opened: memoradb.Database, seed: int):
     opened.execute("MATCH (n) DETACH DELETE n")  # reuse the database to keep its plan cache
-    opened.memory.storeAll([{"content": f"memory {number}", "about": "Ada"} for number in range(6)])
+    opened.memory.store_all([{"content": f"memory {number}", "about": "Ada"} for number in range(6)])
     before, chance = shown(opened), Random(seed)
     left = [change_something(opened, chance, step) or 0 for step in range(25)]
     chance.shuffle(left)

@@ -50,7 +50,7 @@ def filled(monkeypatch):
 
     def fill(texts, embedder=None):
         opened.append(db := memoradb.open(embedder=embedder))
-        db.memory.storeAll([{"content": text} for text in texts])
+        db.memory.store_all([{"content": text} for text in texts])
         if embedder:
             await_vectors(db)
         return db
@@ -122,7 +122,7 @@ def test_in_a_repository_a_personal_memory_needs_a_clear_match(filled):
 def test_chance_follows_the_store(filled):
     db = filled([ALLERGY, *notes(8)], model({RECIPE: 0.35}))
     before = fit(db, RECIPE)
-    db.memory.storeAll([{"content": text} for text in notes(1_200)])
+    db.memory.store_all([{"content": text} for text in notes(1_200)])
     await_vectors(db)
     assert before >= 0.3 > fit(db, RECIPE)
 

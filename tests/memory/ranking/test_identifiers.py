@@ -24,7 +24,7 @@ def memory():
 )
 def test_each_spelling_finds_all_before_any_look_alike(memory, same: list[str], others: list[str]):
     texts = [f"Note {n} of many long notes concerns {spelling}." for n, spelling in enumerate(same)]
-    memory.storeAll([{"content": text, "space": same[0]} for text in texts + others])
+    memory.store_all([{"content": text, "space": same[0]} for text in texts + others])
     for spelling in same:
         found = memory.recall(f"What about {spelling}?", space=same[0], min_fit=0.3)
         assert {one.content for one in found if "exact" in one.parts} == set(texts)
@@ -47,5 +47,5 @@ def test_odd_questions_find_nothing(memory, piece: str):
 
 def test_a_passing_identifier_does_not_displace_the_answer(memory):
     texts = ["The billing server listens on port 8080", *(f"ES6 has feature {n}" for n in range(12))]
-    memory.storeAll([{"content": text, "space": "code"} for text in texts])
+    memory.store_all([{"content": text, "space": "code"} for text in texts])
     assert memory.recall("Which port has my ES6 billing server?", space="code")[0].content == texts[0]

@@ -32,7 +32,7 @@ EMBEDDER = FunctionEmbedder(scattered)
 @pytest.fixture
 def db():
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": f"note {number}"} for number in range(200)], similar=False)
+        db.memory.store_all([{"content": f"note {number}"} for number in range(200)], similar=False)
         upkeep = VectorUpkeep(db, EMBEDDER)
         while upkeep.step() is not None:
             pass

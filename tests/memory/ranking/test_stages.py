@@ -23,7 +23,7 @@ def test_explain_names_the_indexes_that_exist():
 
 def test_profile_counts_the_rows_of_each_stage():
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": f"tea {i}", "speaker": "Ann" if i < 4 else "Bo"} for i in range(9)])
+        db.memory.store_all([{"content": f"tea {i}", "speaker": "Ann" if i < 4 else "Bo"} for i in range(9)])
         shown = stages(db, "PROFILE", speaker="Ann", limit=2, skip=1)
         assert [stage["rows"] for stage in shown.values()] == [2, 4, 4, 4, 0, 2]
         assert stages(db, "PROFILE")["FilterPassages"]["arguments"] == 0
@@ -44,7 +44,7 @@ def test_times_are_read_once_until_one_changes(monkeypatch):
         return sorted(found.content for found in asked.memory.recall("on 2020-03-01"))
 
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": "tea", "at": "2020-03-01"}, {"content": "rum", "at": "2021-03-01"}])
+        db.memory.store_all([{"content": "tea", "at": "2020-03-01"}, {"content": "rum", "at": "2021-03-01"}])
         assert dated(db) == dated(db) == ["tea"]
         db.memory.store("gin", at="2020-03-01")
         assert (dated(db), reads) == (["gin", "tea"], [2, 1])

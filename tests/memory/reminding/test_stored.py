@@ -58,7 +58,7 @@ def test_a_small_store_reminds_of_what_fits_and_of_nothing_else(count):
     expected = {prompt: [fact] for fact in facts for prompt in FACTS[fact]} | {prompt: [] for prompt in UNRELATED}
     with memoradb.open(None) as database:
         assert not reminded(database, "Who likes tea?")
-        database.memory.storeAll([{"content": fact} for fact in facts])
+        database.memory.store_all([{"content": fact} for fact in facts])
         texts = {prompt: reminded(database, prompt) for prompt in expected}
     assert not {p[-70:]: text for p, text in texts.items() if [fact for fact in facts if fact in text] != expected[p]}
 
@@ -71,7 +71,7 @@ def test_a_speaker_is_a_topic():
 
 def test_a_reminder_has_five_lines_within_the_clients_limits():
     with memoradb.open(None) as database:
-        database.memory.storeAll([{"content": f"Ada {n} tea\n" + "é" * 3_000} for n in range(9)])
+        database.memory.store_all([{"content": f"Ada {n} tea\n" + "é" * 3_000} for n in range(9)])
         text = reminded(database, "Does Ada like tea?")
     assert text.count("\n- ") == text.count(" partial]") == 5 and len(text.encode()) <= 6_000
 

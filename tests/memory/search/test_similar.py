@@ -21,7 +21,7 @@ KNOWN = (
 @pytest.fixture(scope="module")
 def db():
     with memoradb.open(None) as db:
-        db.memory.storeAll([{"content": text} for text in KNOWN])
+        db.memory.store_all([{"content": text} for text in KNOWN])
         yield db
 
 
@@ -65,8 +65,8 @@ def test_of_a_long_text_the_similar_passage_is_shown(db: memoradb.Database):
 def test_a_batch_finds_what_each_text_finds_alone():
     with memoradb.open(None) as db:
         items: list = [{"content": f"tea{i % 7} cup{i % 5} pot{i}", "space": "ab"[i % 2]} for i in range(80)]
-        db.memory.storeAll(items[:40])
+        db.memory.store_all(items[:40])
         items = [{"content": "the", "space": "a"}, {"content": "tea1", "space": "c"}, *items[40:]]
         alone = [db.memory.similar(item["content"], space=item["space"])[:3] for item in items]
         assert any(alone)
-        assert [stored.similar for stored in db.memory.storeAll(items, similar=True)] == alone
+        assert [stored.similar for stored in db.memory.store_all(items, similar=True)] == alone

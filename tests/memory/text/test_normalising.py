@@ -129,7 +129,7 @@ def test_signs_that_mean_something_count(one: str, other: str):
 )
 def test_store_tells_more_than_the_normal_form(one: str, other: str, count: int):
     with memoradb.open() as db:
-        db.memory.storeAll([{"content": one}, {"content": other}])
+        db.memory.store_all([{"content": one}, {"content": other}])
         assert len(db.memory.recent()) == count
 
 

@@ -92,12 +92,6 @@ def test_paths_may_still_be_named_user_and_restricted_callers_do_not_administer(
         transaction.execute("DROP USER ada")
 
 
-def test_users_wait_until_a_cluster_is_finalized(db: memoradb.Database) -> None:
-    db.storage.is_finalized = lambda: False
-    with pytest.raises(MemoraDBError, match="cluster finalize"):
-        db.execute("CREATE USER bo")
-
-
 def test_a_restore_names_the_users_and_tokens_that_it_brings_back(tmp_path: Path) -> None:
     backup = memoradb.Backup(tmp_path / "backup")
     with memoradb.open(tmp_path / "data") as db:

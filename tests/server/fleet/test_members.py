@@ -8,8 +8,6 @@ from memoradb.backup.encryption import unlock
 from memoradb.backup.folder import Folder
 from memoradb.core.errors import ConfigurationError
 from memoradb.server.fleet.keys import OBJECT, Keys
-from memoradb.server.fleet.members import Member, Members
-from memoradb.server.fleet.seeds import STALE_SECONDS
 from memoradb.server.peers.tls import _shake_hands
 from tests.server.fleet.in_memory import MemoryGossip
 
@@ -72,25 +70,3 @@ def test_draining_moves_only_that_share_and_resuming_brings_it_back(tmp_path):
         gossip.leave("a")
 
     asyncio.run(run())
-
-
-def test_a_fleet_is_upgraded_once_no_older_server_runs_or_may_come_back():
-    now = 0.0
-    members = Members(Member("new", ""), None, None, None, lambda: now)
-    old, upgraded = Member("old", "", release="0.8.0"), Member("old", "")
-    assert members.is_upgraded()
-    members.recorded = frozenset({"old"})
-    assert not members.is_upgraded(), "it may only be cut off"
-    members.update([old])
-    now += 2 * STALE_SECONDS
-    assert not members.is_upgraded()
-    members.update([])
-    members.recorded = frozenset()
-    assert not members.is_upgraded(), "it may be restarting"
-    now += 2 * STALE_SECONDS
-    assert members.is_upgraded()
-    members.update([old])
-    members.update([upgraded])
-    members.update([])
-    members.recorded = frozenset({"old"})
-    assert members.is_upgraded(), "an upgraded server has died"

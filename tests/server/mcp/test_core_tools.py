@@ -42,11 +42,6 @@ def test_no_tool_shows_an_internal_input(tools):
         assert not [name for name in internal if f'"{name}":' in json.dumps(tool.input_schema)]
 
 
-def test_a_relay_of_the_last_release_keeps_its_tools():
-    assert Client.of(b'{"tools": "core"}').tools == Client().tools == "standard"
-    assert Client.of(Client("core").line).tools == "core"
-
-
 def test_a_model_gives_cues_and_other_words_and_corrects_cues():
     async def work(client):
         note = {"content": "Ada cannot eat walnuts", "cues": "dessert", "pinned": True, "personal": True}

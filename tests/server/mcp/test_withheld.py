@@ -14,14 +14,14 @@ def test_a_text_is_given_only_once_it_is_kept(verdict, monkeypatch):
     with serve(mcp=True) as served:
         memory, text = served.database.memory, "Ada breeds zebras"
         source = memory.store("Ada has a farm", session="s").id
-        memory.setPolicy(sources="external_tool")
+        memory.set_policy(sources="external_tool")
         triple = {"subject": "Ada", "predicate": "breeds", "object": "zebras"}
         held = memory.store(text, source="external_tool", session="s", episode=text, based_on=source, **triple)
         resting = memory.store("Buy hay", type="decision", based_on=held.id).id
         memory.pin(held.id)
         if verdict == "hide":
             memory.decide(held.id, "keep")
-            memory.setPolicy(sources=[])
+            memory.set_policy(sources=[])
             held = memory.forget(held.id, "hide")[0]
         elif verdict:
             memory.decide(held.id, verdict)
@@ -46,7 +46,7 @@ def test_a_text_is_given_only_once_it_is_kept(verdict, monkeypatch):
             for statement in ("MATCH (n) RETURN n", "CALL db.changes(0)", "AS OF TRANSACTION 4 MATCH (n) RETURN n"):
                 answers[statement] = await call(client, "query", query=statement)
                 assert "farm" in str(answers[statement])
-            memory.setPolicy(allow_query=True)
+            memory.set_policy(allow_query=True)
             assert "zebra" in str(await call(client, "query", query="MATCH (n) RETURN n"))
             return {name.split()[0] for name, answer in answers.items() if "zebra" in str(answer)}
 

@@ -42,4 +42,4 @@ def test_another_version_is_refused_with_a_sentence_that_names_both(
     change(directory, step)
     with pytest.raises(ForeignDirectory, match=r"has format \d; this version of MemoraDB reads \d") as caught:
         memoradb.open(directory)
-    assert caught.value.hint == "Open it with the version that wrote it."
+    assert caught.value.hint == "Upgrade MemoraDB here, or open it with the version that wrote it."

@@ -111,7 +111,7 @@ def test_a_format_from_the_future_or_the_past_is_named() -> None:
         struct.pack_into("<I", raw, len(raw.rstrip(b"\0")) - 4, 0)
         with pytest.raises(ForeignDirectory, match=f"format {version}") as raised:
             decode_header(memoryview(raw), "f")
-        assert raised.value.hint == "Open it with the version that wrote it."
+        assert raised.value.hint == "Upgrade MemoraDB here, or open it with the version that wrote it."
 
 
 def test_a_segment_made_small_holds_the_same_bytes() -> None:

@@ -102,18 +102,6 @@ def test_a_voter_keeps_its_log_without_its_lock_file(store: Path) -> None:
     RealVfs().lock(f"{store}/voter.lock").release()
 
 
-@pytest.mark.parametrize("loss", LOSSES)
-def test_an_earlier_release_that_came_first_is_stopped(store: Path, loss: str) -> None:
-    with as_earlier_release(store) as first:
-        write(first, "first")
-        LOSSES[loss](store / "lock")
-        with open_elsewhere(store) as second:
-            write(second, "second")
-            with pytest.raises(ReadOnlyDatabase):
-                write(first, "first again")
-    assert written(store) == ["first", "second"]
-
-
 @pytest.mark.parametrize("durability", ["strict", "relaxed"])
 @pytest.mark.parametrize("then", ["stays", "leaves", "leaves no lock", "begins a segment"])
 def test_an_earlier_release_that_came_second_is_not_overwritten(store: Path, then: str, durability: str) -> None:

@@ -3,7 +3,6 @@
 import os
 import random
 import signal
-import subprocess
 import sys
 from types import SimpleNamespace
 
@@ -15,15 +14,12 @@ from bench.turnover.workloads import KINDS, WORKLOADS, create, text
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.fuzz import thresholds
-from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.index.frozen import StringRun
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.opening.check import check
-from memoradb.storage.opening.directory import write_identity
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.store.reclaimer import DELAY_SECONDS
 from tests import campaigns
-from tests.released.running import RELEASE_0_7, release_environment
 from tests.storage import documents
 from tests.storage.reachable import bytes_by_field, reachable_bytes
 from tests.storage.vector.indexes import link_from
@@ -256,18 +252,6 @@ def test_only_the_segments_that_are_mostly_dead_are_written_again(tmp_path):
         expected = db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows
     with memoradb.open(tmp_path) as db:
         assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected != []
-
-    # Version 0.7.0 takes such an index for one of another analyzer, and copies only its head to a checkpoint.
-    for statement in ("CREATE ()", SEARCH.replace("$words", "'7'")):
-        program = (
-            f"import memoradb\nwith memoradb.open({str(tmp_path)!r}) as db: print(len(db.execute({statement!r}).rows))"
-        )
-        write_identity(RealVfs(), str(tmp_path), db.storage.uuid, format=6)  # as if the store were held back
-        printed = subprocess.check_output([sys.executable, "-c", program], env=release_environment(RELEASE_0_7))
-        with memoradb.open(tmp_path) as db:
-            assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected
-            delete("false")
-    assert int(printed) == 40
 
 
 # --- beside the writer

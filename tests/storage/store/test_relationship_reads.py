@@ -8,12 +8,9 @@ import pytest
 import memoradb
 from memoradb.fuzz import thresholds
 from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT
-from memoradb.storage.disk.vfs import RealVfs
-from memoradb.storage.opening.directory import write_identity
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull, part_of, sums_of
 from tests import campaigns
-from tests.released.running import RELEASE_0_4, release_process
 from tests.storage.store.spaced_nodes import NODES, OWN_SPACE, with_nodes
 
 TYPES = [f"T{number}" for number in range(12)]
@@ -137,18 +134,6 @@ def test_a_checkpoint_reclaims_deleted_relationships_while_a_reader_keeps_them(t
         db.checkpoint()
         assert db.storage.snapshot().adjacency_state("T0").size == 1
         assert before.degrees(np.array([0]), ["T0"], Direction.OUT).tolist() == [15]
-
-
-def test_the_last_release_reads_the_checkpoint_of_a_cluster_that_is_not_finalized(tmp_path):
-    degrees = "MATCH (n) RETURN [COUNT { (n)-->() }, COUNT { (n)<-[:T0]-() }, [(n)-[r]-() | id(r)]] AS d"
-    with with_nodes(tmp_path / "old") as db:
-        db.storage.checkpointer.format = lambda: DENSE_FORMAT
-        add_some(db, random.Random(0), 300)
-        db.execute("MATCH ()-[r:T0|T5]->() WHERE id(r) % 2 = 0 DELETE r")
-        expected = db.execute(degrees).column("d")
-    write_identity(RealVfs(), str(tmp_path / "old"), db.storage.uuid, format=3)
-    with release_process(RELEASE_0_4, tmp_path) as old:
-        assert old(f"db.execute({degrees!r}).column('d')") == expected
 
 
 @pytest.mark.parametrize("change", ["CREATE (a)-[:T]->(a)", "REMOVE b:B"])

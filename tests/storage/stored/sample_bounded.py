@@ -8,7 +8,6 @@ from tempfile import TemporaryDirectory
 
 import memoradb
 from memoradb.fuzz.thresholds import tiny, under
-from memoradb.storage.checkpoint.manifest import UNBOUNDED_FORMAT
 from tests.storage.archives import unpack
 from tests.storage.stored import sample_documents, sample_types
 

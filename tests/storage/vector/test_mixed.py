@@ -5,7 +5,7 @@ import tarfile
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.errors import ArgumentError
 from tests.storage.archives import STORED
 from tests.storage.vector.indexes import random_rows, small_graphs
 
@@ -57,10 +57,3 @@ def test_a_stored_one_opens(tmp_path):
         packed.extractall(tmp_path)
     with memoradb.open(tmp_path / "db", create=False) as db:
         assert (nearest(db, [0, 1]), nearest(db, [1, 1, 1])) == ([1, 0], [2])
-
-
-def test_a_cluster_gets_none_before_all_members_are_upgraded():
-    with memoradb.open() as db:
-        db.storage.is_finalized = lambda: False
-        with pytest.raises(ConfigurationError, match="all members upgraded"):
-            db.execute(INDEX)

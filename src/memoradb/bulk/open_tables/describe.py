@@ -29,7 +29,7 @@ from ..tables import Derived
 from ..wording import counted_rows
 from .foreign_table import ForeignTable, Origin
 from .key_check import KeyCheck, Keys, key_check, nodes_for
-from .manifest import Manifest, format_for, name_of, origin_of, previous, publish
+from .manifest import FORMAT, Manifest, name_of, origin_of, previous, publish
 from .places import place_at
 from .sources import RemoteFiles, files_of
 
@@ -82,7 +82,7 @@ def describe_tables(
         raise TablesChanged("The files changed while they were checked.", hint="Run it again when they are complete.")
     stamps = {str(path): stamp for files in found.values() for path, stamp in files.items()}
     manifest = Manifest(
-        format_for(schema),
+        FORMAT,
         last.number + 1 if last else 1,
         schema,
         sizes={path: size for path, (size, _) in stamps.items()},

@@ -18,9 +18,7 @@ from memoradb.memql.lower.schema import Schema
 
 from .places import place_at
 
-FORMAT: Final = 2
-FORMAT_MAX: Final = 3
-"""The format of the descriptions that a reader of format 2 would misread; see ``format_for``."""
+FORMAT: Final = 3
 FOLDER: Final = "_memoradb"
 """Spark, Hive and our own import skip names with an underscore."""
 
@@ -86,18 +84,6 @@ def origin_of(uuid: str | None, spaces: tuple[str, ...] | None = None) -> str:
         return "a description of other files"
     scope = "all spaces" if spaces is None else f"the spaces {list(spaces)}"
     return f"an export of {scope} of the database {uuid}"
-
-
-def format_for(schema: Schema) -> int:
-    """Return the lowest format whose readers understand a description."""
-    for table in schema.relationships:
-        if table.has_null_ends or table.start_among or table.end_among:
-            return FORMAT_MAX
-    for table in (*schema.nodes, *schema.relationships):
-        has_zones = any(column.parts for column in table.columns)
-        if has_zones or any(file.types or file.long_decimals or file.has_uuids for file in table.files):
-            return FORMAT_MAX
-    return FORMAT
 
 
 def read_manifest(directory: str | os.PathLike[str], names: Collection[str] | None = None) -> Schema:
@@ -177,9 +163,9 @@ def newest(place: Target) -> Manifest | None:
             return None
         data = place.read(name)
     try:
-        if (format := msgspec.json.decode(data, type=_Header).format) > FORMAT_MAX:
+        if (format := msgspec.json.decode(data, type=_Header).format) > FORMAT:
             raise ConfigurationError(
-                f"The tables in {place.location} have format {format}, and this version reads up to {FORMAT_MAX}.",
+                f"The tables in {place.location} have format {format}, and this version reads up to {FORMAT}.",
                 hint="Upgrade MemoraDB.",
             )
         return msgspec.json.decode(data, type=Manifest)
