@@ -2,15 +2,24 @@
 
 from dataclasses import replace
 
+import numpy as np
+
 from memoradb.storage.checkpoint.container import EncodedSection
 from memoradb.storage.disk.data_file import DataFile
 from memoradb.storage.disk.section import Section
+from memoradb.storage.properties.pieces import PIECE, encoded
 from memoradb.storage.vector.vector_index import VectorIndex
 
 
 def encode_section(section: Section) -> bytes:
     """Return the complete contents of a section's file."""
     return b"".join(EncodedSection(section).parts())
+
+
+def encoded_pieces(items: list) -> dict[str, np.ndarray]:
+    """Return the arrays that checkpoints up to format 5 have for a chunk of a list."""
+    pieces = [encoded(items[first : first + PIECE]) for first in range(0, len(items), PIECE)]
+    return {"sizes": np.array(list(map(len, pieces)), np.int64), "values": np.concatenate(pieces)}
 
 
 def search_mode(index: VectorIndex) -> str:

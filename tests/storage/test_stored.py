@@ -24,6 +24,7 @@ from tests.storage.stored import (
     sample_bounded,
     sample_documents,
     sample_features,
+    sample_layouts,
     sample_thinned,
     sample_types,
     sample_users,
@@ -58,6 +59,7 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
         (sample_documents.NAME, sample_documents),
         (sample_bounded.NAME, sample_bounded),
         (sample_thinned.NAME, sample_thinned),
+        *((name, sample_layouts) for name in sample_layouts.ARCHIVES),
     ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):

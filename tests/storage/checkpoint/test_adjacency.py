@@ -4,22 +4,9 @@ from contextlib import closing
 
 import pytest
 
-from memoradb.storage.checkpoint.adjacency import AdjacencyPin
-from memoradb.storage.checkpoint.manifest import DENSE_FORMAT
 from memoradb.storage.disk.vfs_memory import MemoryVfs
-from tests.storage.graphs import a_graph, link, star, unlink
+from tests.storage.graphs import link, star
 from tests.storage.workload import commit, open_engine
-
-
-@pytest.mark.parametrize(("nodes", "deleted", "in_base"), [(50, [], 40), (5_000, [], 0), (50, [3], 0)])
-def test_the_dense_format_keeps_only_a_dense_base_that_has_every_relationship(nodes, deleted, in_base):
-    with a_graph(nodes, T=star(40)) as db:
-        unlink(db.storage, deleted)
-        db.storage.store.fold()
-        db.storage.store.type_code("Unused")
-        base, *fresh, unused = AdjacencyPin(db.storage.snapshot()).dump(DENSE_FORMAT)
-        assert (base.metadata["count"], unused.metadata["count"]) == (in_base, 0)
-        assert sum(len(section.arrays["relationship"]) for section in fresh) == 40 - in_base
 
 
 @pytest.fixture

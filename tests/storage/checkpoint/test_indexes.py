@@ -12,7 +12,6 @@ from memoradb.core.errors import DiskFull
 from memoradb.fuzz.thresholds import TINY, tiny
 from memoradb.storage.checkpoint import files
 from memoradb.storage.checkpoint.container import SEALED_MAGIC, decode_section
-from memoradb.storage.checkpoint.manifest import UNINDEXED_FORMAT
 from memoradb.storage.disk.derived import is_derived
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.index import trigrams
@@ -216,12 +215,6 @@ def test_the_index_files_of_an_encrypted_database_are_encrypted(tmp_path, monkey
     with memoradb.open(tmp_path) as db:
         assert_like_a_scan(db)
     assert not built
-
-
-def test_an_earlier_format_has_no_index_files(path):
-    with memoradb.open(path) as db:
-        db.storage.checkpointer.format = lambda: UNINDEXED_FORMAT
-        assert not any(is_derived(file.path) for file in db.storage.checkpointer.checkpoint(is_forced=True).files)
 
 
 def test_a_checkpoint_leaves_out_the_indexes_for_which_there_is_no_room(path, monkeypatch):

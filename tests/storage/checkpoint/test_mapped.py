@@ -25,13 +25,14 @@ from tests.storage.killed import copy_as_if_killed
 
 COUNT = campaigns.count(sample=34_000, soak=500_000)
 """Enough rows for columns of 32 bits, with their room to grow, to be regions."""
-SIZES = {
+MAPPED_SIZES = {
     "text.rows.STORED_ROWS": 1 << 13,
     "text.table.STORED_ROWS": 1 << 13,
     "index.range_index.STORED_RUN_ROWS_MIN": 1 << 13,
     "properties.string_hashes.RUN_STRINGS_MIN": 1 << 13,
-    "properties.dictionary.PACKED_MIN": 1 << 13,
 }
+"""The sizes from which checkpoints store a structure for mapping."""
+SIZES = MAPPED_SIZES | {"properties.dictionary.PACKED_MIN": 1 << 13}
 KINDS = {"rows", "hashes", "runs"}
 INDEXES = [
     "CREATE CONSTRAINT email FOR (p:Person) REQUIRE p.email IS UNIQUE",
@@ -107,19 +108,21 @@ def _tiny_sizes(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.fixture(scope="module")
-def held_back(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A store with the files of the last release."""
-    path = tmp_path_factory.mktemp("held back")
-    with memoradb.open(path) as db:
-        db.storage.has_latest_format = lambda: False
-        fill(db, COUNT)
+def unmapped(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A store without files for mapping, as releases up to 0.8.0 left it. It is too large for a stored sample."""
+    path = tmp_path_factory.mktemp("unmapped")
+    with pytest.MonkeyPatch.context() as patch:
+        for name in MAPPED_SIZES:
+            patch.setattr(f"memoradb.storage.{name}", 1 << 20)
+        with memoradb.open(path) as db:
+            fill(db, COUNT)
     assert not mapped_files(path)
     return path
 
 
 @pytest.fixture
-def old(held_back: Path, tmp_path: Path) -> Path:
-    return shutil.copytree(held_back, tmp_path / "db")
+def old(unmapped: Path, tmp_path: Path) -> Path:
+    return shutil.copytree(unmapped, tmp_path / "db")
 
 
 @pytest.fixture
@@ -184,7 +187,7 @@ def test_what_a_read_loads_counts_against_the_next_write(old):
 
 
 @pytest.mark.parametrize("is_explicit", [False, True])
-def test_a_store_of_the_last_release_gets_its_files_before_a_write_is_refused(old, is_explicit):
+def test_a_store_without_these_files_gets_them_before_a_write_is_refused(old, is_explicit):
     limit = int(loaded_bytes(old)) - 20 * COUNT
     for first in (1, 10):
         with memoradb.open(old, memory_limit=limit) as db:
@@ -208,7 +211,7 @@ def test_a_small_change_writes_none_of_these_files_again(new):
     assert mapped_files(new) == before
 
 
-@pytest.mark.parametrize("obstacle", ["encryption", "a full disk", "the last release"])
+@pytest.mark.parametrize("obstacle", ["encryption", "a full disk"])
 def test_where_nothing_can_be_mapped_the_refusal_names_a_limit_that_is_enough(old, tmp_path, monkeypatch, obstacle):
     def check_room(*_):
         raise DiskFull("The disk is full.")
@@ -220,7 +223,6 @@ def test_where_nothing_can_be_mapped_the_refusal_names_a_limit_that_is_enough(ol
             fill(db, COUNT)
         assert {file.read_bytes()[:8] for file in path.glob("nodes/index-[hr]*")} == {SEALED_MAGIC}
     with memoradb.open(path) as db, monkeypatch.context() as patch:
-        db.storage.has_latest_format = lambda: obstacle != "the last release"
         if obstacle == "a full disk":
             patch.setattr(files, "check_room", check_room)
         insert(db, 1)

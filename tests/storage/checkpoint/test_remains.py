@@ -7,11 +7,12 @@ import pytest
 from memoradb.core.errors import CorruptionError
 from memoradb.database import open_here
 from memoradb.fuzz.thresholds import TINY, tiny
-from memoradb.storage.checkpoint.manifest import newest_manifests
+from memoradb.storage.checkpoint.manifest import manifest_name, newest_manifests
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage
+from tests.storage.archives import in_memory
 from tests.storage.workload import PATH
 
 NODES = 200
@@ -103,6 +104,34 @@ def test_the_rows_and_the_adjacency_replace_each_other(section):
 def test_relationships_of_which_no_file_tells_are_reported_as_lost(sections):
     saved, found = salvaged(without(written(), *sections), LINKS)
     assert found == [] and not saved.ok and "relationships" in saved.to_dict()["parts_lost"][0]
+
+
+def only_checkpoint(archive):
+    """Return a disk with the newest checkpoint of a stored database, and without the log that could replace it."""
+    vfs = in_memory(archive)
+    for manifest in list(newest_manifests(vfs, PATH))[1:]:
+        vfs.remove(f"{PATH}/metadata/{manifest_name(manifest.number)}")
+    vfs.remove(f"{PATH}/log/wal-00000001.log")
+    return vfs
+
+
+@pytest.mark.parametrize("archive", ["dense-columns", "unbounded-columns"])
+def test_a_list_of_an_earlier_format_is_lost_with_its_one_file_and_the_other_columns_are_kept(archive):
+    question = "MATCH (n) RETURN id(n), properties(n) ORDER BY id(n)"
+    saved, found = salvaged(without(only_checkpoint(archive), "nodes/property-2-0"), question)
+    assert saved.lost_parts == ["all values of the property `list` of nodes"]
+    with opened(in_memory(archive)) as db:
+        db.execute("MATCH (n) REMOVE n.list")
+        assert found == rows(db, question)
+
+
+def test_the_dense_adjacency_replaces_the_rows_but_cannot_tell_which_relationships_are_deleted():
+    vfs, question = only_checkpoint("dense-relationships"), "MATCH (a)-[r]->(b) RETURN id(r), a.k, type(r), b.k"
+    saved, found = salvaged(without(vfs, "edges/rows-0"), question)
+    with opened(in_memory("dense-relationships")) as db:
+        assert not saved.lost_parts and sorted(found) == sorted(rows(db, question)) != []
+    saved, found = salvaged(without(vfs, "edges/state"), question)
+    assert found == [] and "the relationships that cannot be told from deleted ones" in saved.lost_parts
 
 
 def test_no_deleted_node_comes_back_without_the_record_of_deletions():

@@ -12,13 +12,14 @@ import memoradb
 from bench.small.aged_slots import commit_out_of_order
 from memoradb.core.errors import LimitError
 from memoradb.storage.checkpoint.container import decode_section
-from memoradb.storage.checkpoint.manifest import UNSPLIT_IDS_FORMAT
 from memoradb.storage.disk.section import Section
 from memoradb.storage.graph import runs
 from memoradb.storage.graph.slots import ElementTable, RelationshipTable
 from memoradb.storage.store import apply
 from tests.memql.work import peak_bytes
+from tests.storage.archives import unpack
 from tests.storage.internals import encode_section
+from tests.storage.stored import sample_aged
 from tests.storage.work import calls_to
 
 PART_RUNS_MIN = "memoradb.storage.graph.slots.PART_RUNS_MIN"
@@ -154,10 +155,21 @@ def test_a_checkpoint_writes_only_the_latest_runs_also_after_reopening(key, tmp_
         assert [runs_written(db, 48), runs_written(db, 1)] == [96, 2]
     with memoradb.open(tmp_path / "db", key=key) as db:
         assert runs_written(db, 1) == 4
-        db.storage.checkpointer.format = lambda: UNSPLIT_IDS_FORMAT  # as in a cluster before `finalize`
-        assert runs_written(db, 1) == 102 == max(written)
     with memoradb.open(tmp_path / "db", key=key) as db:
-        assert db.execute("MATCH (n) RETURN id(n) AS id ORDER BY id").column("id") == list(range(102))
+        assert db.execute("MATCH (n) RETURN id(n) AS id ORDER BY id").column("id") == list(range(100))
+
+
+def test_the_ids_of_format_4_are_split_by_the_next_checkpoint(tmp_path, monkeypatch):
+    def parts():
+        return list(tmp_path.glob("db/*/elements-*-*-*"))
+
+    monkeypatch.setattr(PART_RUNS_MIN, 4)
+    expected = unpack(sample_aged.NAME, tmp_path)
+    assert not parts()
+    memoradb.open(tmp_path / "db").close()
+    assert {part.parent.name for part in parts()} == {"nodes", "edges"}
+    with memoradb.open(tmp_path / "db") as db:
+        assert list(sample_aged.answers(db)) == expected
 
 
 def test_a_loaded_relationship_table_reads_each_column_on_its_own() -> None:

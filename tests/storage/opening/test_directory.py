@@ -11,13 +11,22 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.core.errors import CorruptionError, DatabaseLocked, ForeignDirectory, StorageError
+from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, ForeignDirectory, StorageError
 from memoradb.storage.disk.vfs import Lock, translate
-from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
+from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
-from memoradb.storage.opening.directory import Seat, open_directory, read_identity, read_seat, write_identity
+from memoradb.storage.opening.directory import (
+    FORMAT,
+    Seat,
+    open_directory,
+    read_format,
+    read_identity,
+    read_seat,
+    write_identity,
+)
 from memoradb.storage.opening.salvage import salvage
+from tests.storage.archives import in_memory
 from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
 
@@ -100,6 +109,38 @@ def test_a_database_that_was_made_half_is_made_whole() -> None:
             open_engine(vfs)
         engine = open_engine(vfs.crash())
         assert engine.uuid == UUID and engine.snapshot().node_count() == 0
+
+
+@pytest.mark.parametrize("fault", [Fault.CRASH, Fault.ENOSPC, Fault.EIO, Fault.SHORT])
+def test_a_fault_at_any_step_of_raising_the_format_loses_nothing(fault: Fault) -> None:
+    disk = in_memory("5c8d172-aged")  # killed, so that some commits are only in its log
+    old_format, intact = read_format(disk, PATH), disk.copy()
+    hashed = open_engine(intact).store.state_hash()
+    assert f"rename {PATH}/memoradb.json" in intact.history
+    formats = set()
+    for number in range(1, intact.operations + 1):
+        vfs = disk.copy()
+        vfs.fail_at(number, fault)
+        with suppress(Crashed, StorageError):
+            open_engine(vfs)
+        for after in (vfs.copy(), vfs.image(), vfs.image()):
+            formats.add(found := read_format(after, PATH))
+            if found == old_format:  # the earlier release still opens it, so it must have nothing new
+                assert disk.files().items() <= after.files().items()
+            assert open_engine(after).store.state_hash() == hashed
+            assert read_format(after.image(), PATH) == FORMAT
+    assert formats == {old_format, FORMAT}
+
+
+def test_a_directory_whose_format_cannot_be_raised_on_a_full_disk_is_unchanged_and_opens_once_there_is_room() -> None:
+    vfs = in_memory("5c8d172-aged")
+    before, hashed = vfs.files(), open_engine(vfs.copy()).store.state_hash()
+    vfs.faults.capacity_bytes = vfs.used_bytes()
+    with pytest.raises(DiskFull, match=r"memoradb\.json"):
+        open_engine(vfs)
+    assert vfs.files() == before
+    vfs.faults.capacity_bytes += len(before[f"{PATH}/memoradb.json"]) + 1
+    assert open_engine(vfs).store.state_hash() == hashed and read_format(vfs, PATH) == FORMAT
 
 
 def test_a_damaged_identity_is_corruption(tmp_path: Path) -> None:

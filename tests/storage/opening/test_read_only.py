@@ -17,6 +17,8 @@ from memoradb.database import open_here
 from memoradb.memql.session import Options
 from memoradb.storage.engine import Engine
 from tests.end_to_end.processes import environment
+from tests.storage.archives import unpack
+from tests.storage.stored import sample_aged
 
 
 @pytest.fixture
@@ -47,6 +49,14 @@ def test_it_is_read_with_its_history_and_not_changed(killed: Path) -> None:
             with pytest.raises(ReadOnlyDatabase, match="open for reading only"):
                 write()
     assert contents(killed) == before
+
+
+def test_a_store_of_an_earlier_format_is_read_and_keeps_that_format(tmp_path: Path) -> None:
+    expected = unpack(sample_aged.NAME, tmp_path)
+    before = contents(tmp_path)
+    with open_here(str(tmp_path / "db"), opener=Engine.open_read_only) as database:
+        assert list(sample_aged.answers(database)) == expected
+    assert contents(tmp_path) == before
 
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows locks no directories")
@@ -82,6 +92,15 @@ def test_commands_read_a_read_only_mount(killed: Path) -> None:
     printed = mounted(script, killed.parent)
     assert "Bo likes green tea." in printed and "open for reading only" in printed and "refused" in printed
     assert "Ada likes tea." in (killed.parent / "memories.jsonl").read_text()
+
+
+def test_a_command_reads_an_earlier_format_on_a_read_only_mount(tmp_path: Path) -> None:
+    unpack(sample_aged.NAME, tmp_path)
+    script = """
+        mount --bind db db && mount -o remount,ro,bind db
+        memoradb query "MATCH (n) RETURN 'has ' + count(n) + ' nodes'" --data db
+    """
+    assert "has 78 nodes" in mounted(script, tmp_path)
 
 
 def test_commands_read_a_full_disk(killed: Path) -> None:

@@ -1,5 +1,7 @@
 """A property column against a list of values: typed forms, misfits, dictionary strings, undo, dump and load."""
 
+from unittest import mock
+
 import numpy as np
 import pytest
 from hypothesis import given
@@ -70,9 +72,15 @@ def reloaded(column: PropertyColumn) -> PropertyColumn:
 NAME = "nodes/property-0"
 
 
+def pinned(column: PropertyColumn, position: int) -> ColumnPin:
+    """Pin a column so that it gets sections of its own, however small it is."""
+    with mock.patch("memoradb.storage.properties.stored.SMALL_VALUES_MAX", -1):
+        return ColumnPin(NAME, column, position)
+
+
 def dumped(column: PropertyColumn, position: int = 1 << 40) -> list[Section]:
-    """Checkpoint a column in the dense format and return the sections."""
-    sections = ColumnPin(NAME, column, position, is_dense=True).dump()
+    """Checkpoint a column and return the sections."""
+    sections = pinned(column, position).dump()
     return [decode_section(memoryview(encode_section(s)), "f") if s.file is None else s for s in sections]
 
 
@@ -192,13 +200,12 @@ def test_an_unchanged_column_is_dumped_as_the_sections_that_it_came_from() -> No
     column = PropertyColumn()
     column.append(0, lift([1, 2, 3]))
     again = reloaded(column)
-    first = list(ColumnPin(NAME, again, 0).dump())
+    first = list(pinned(again, 0).dump())
     assert "state" not in vars(again.layout.values)
-    second = list(ColumnPin(NAME, again, 0).dump())
+    second = list(pinned(again, 0).dump())
     assert [a is b for a, b in zip(first, second, strict=True)] == [True] * len(first) == [True, True]
-    assert not {id(s) for s in ColumnPin("nodes/property-1", again, 0).dump()} & {id(s) for s in first}
     again.put(0, 5, 1)
-    changed = list(ColumnPin(NAME, again, 1).dump())
+    changed = list(pinned(again, 1).dump())
     assert [a is b for a, b in zip(first, changed, strict=True)] == [False, False]
 
 
@@ -206,7 +213,7 @@ def test_an_unchanged_column_is_dumped_as_the_sections_that_it_came_from() -> No
 def test_a_dump_holds_only_the_pinned_slots(items: list[Value]) -> None:
     column = PropertyColumn()
     column.append_one(0, items[0])
-    pin = ColumnPin(NAME, column, 0, is_dense=True)
+    pin = pinned(column, 0)
     column.append(1, lift(items[1:]))
     assert identical(gathered(loaded(list(pin.dump())), [0, 1, 2], 0), [items[0], None, None])
 

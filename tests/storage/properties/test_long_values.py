@@ -10,12 +10,14 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DiskFull
 from memoradb.fuzz.thresholds import TINY, tiny, under
 from memoradb.memql.session import QueryEngine
-from memoradb.storage.checkpoint.manifest import FORMAT, UNBOUNDED_FORMAT, newest_manifests
+from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
-from memoradb.storage.properties.pieces import any_bounded, decoded
+from memoradb.storage.properties.pieces import decoded
+from tests.storage.archives import in_memory
 from tests.storage.properties.writes import NODE, assign, create, delete
+from tests.storage.stored import sample_layouts
 from tests.storage.work import calls_to
 from tests.storage.workload import PATH
 from tests.traces import traces
@@ -54,10 +56,9 @@ def opened(vfs, history="all"):
     return Engine.open(PATH, vfs=vfs, history=history, clock=ManualClock(), background=False)
 
 
-def stored(values, format=FORMAT, history="all"):
+def stored(values, history="all"):
     """Return a reopened store with these values."""
     engine, values = opened(vfs := MemoryVfs(), history), list(values)
-    engine.checkpointer.format = lambda: format
     create(engine, len(values), x=values)
     engine.close()
     return opened(vfs, history)
@@ -81,11 +82,10 @@ def read(snapshot, slots):
     return list(snapshot.property(NODE, np.array(slots), "x").values())
 
 
-@pytest.mark.parametrize("format", [UNBOUNDED_FORMAT, FORMAT])
 @EACH_KIND
-def test_a_checkpoint_after_one_change_writes_a_few_files(value, format):
+def test_a_checkpoint_after_one_change_writes_a_few_files(value):
     expected = dict(enumerate(map(value, range(COUNT))))
-    engine = stored(expected.values(), format)
+    engine = stored(expected.values())
     for change in (
         lambda: create(engine, 1, x=[value(7)]),
         lambda: assign(engine, [500], "x", [value(8)]),
@@ -115,21 +115,22 @@ def test_a_huge_value_is_not_written_again_with_its_short_neighbours(short):
     assign(engine, [589, 591], "x", [short(-1), short(-2)])
     assert written_by(engine, engine.checkpoint) < 2 * FILE_BYTES
     assert read(opened(engine.vfs.copy()).snapshot(), [589, 590, 591]) == [short(-1), huge, short(-2)]
-    engine.checkpointer.format = lambda: UNBOUNDED_FORMAT
-    engine.checkpointer.checkpoint(is_forced=True)
-    again = opened(engine.vfs.copy())
-    assert not any_bounded(again.store.column(NODE, "x").stored.sections)
-    assert read(again.snapshot(), [590, 591]) == [huge, short(-2)]
 
 
-@pytest.mark.parametrize("format", [UNBOUNDED_FORMAT, FORMAT])
-def test_long_strings_that_repeat_are_stored_once_and_stay_in_their_files(format):
-    texts = list(map(text, range(400))) * 5
-    engine = stored(texts, format)
-    create(engine, 2, x=[text(7), "new"])
+def check_repeated_strings(engine, texts):
+    create(engine, 2, x=[texts[7], "new"])
     assert written_by(engine, engine.checkpoint) < 3 * FILE_BYTES
     assert size(files(engine)) < 250_000 and engine.store.memory_bytes < 4 * FILE_BYTES
-    assert read(opened(engine.vfs.copy()).snapshot(), range(2_002)) == [*texts, text(7), "new"]
+    assert read(opened(engine.vfs.copy()).snapshot(), range(2_002)) == [*texts, texts[7], "new"]
+
+
+def test_long_strings_that_repeat_are_stored_once_and_stay_in_their_files():
+    texts = list(map(text, range(400))) * 5
+    check_repeated_strings(stored(texts), texts)
+
+
+def test_long_strings_that_repeat_stay_in_their_file_of_format_5():
+    check_repeated_strings(opened(in_memory("unbounded-dictionary")), sample_layouts.repeated_texts())
 
 
 def test_the_number_of_files_follows_the_data_and_not_the_checkpoints():
@@ -141,16 +142,14 @@ def test_the_number_of_files_follows_the_data_and_not_the_checkpoints():
     assert len(files(engine)) <= 2 * size(files(engine)) / FILE_BYTES
 
 
-@pytest.mark.parametrize("format", [UNBOUNDED_FORMAT, FORMAT])
 @pytest.mark.parametrize("history", ["all", "1B"])
-def test_a_purge_rewrites_only_the_files_with_unused_values(format, history):
-    engine = stored(map(text, range(COUNT)), format, history)
+def test_a_purge_rewrites_only_the_files_with_unused_values(history):
+    engine = stored(map(text, range(COUNT)), history)
     assign(engine, [200, 800], "x", ["short", None])
     engine.checkpoint()
     erase = "MATCH (n) WHERE id(n) IN [200, 500, 800] CALL db.erase(n) YIELD erasure RETURN erasure"
     list(QueryEngine(engine).execute(erase, {}).rows())
-    written = written_by(engine, engine.purger.run)
-    assert written < 6 * FILE_BYTES or format == UNBOUNDED_FORMAT  # which has one file for all
+    assert written_by(engine, engine.purger.run) < 6 * FILE_BYTES
     assert not traces(engine.vfs, [text(200), text(500), text(800)])
     left = [slot for slot in range(COUNT) if slot not in (200, 500, 800)]
     assert read(opened(engine.vfs.copy()).snapshot(), left) == list(map(text, left))

@@ -12,9 +12,9 @@ from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.properties.extents import chunk_extents
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.pieced import PiecedList, decoded_cache
-from memoradb.storage.properties.pieces import encoded_pieces
 from memoradb.storage.view import Element
 from tests.memql.work import peak_bytes
+from tests.storage.internals import encoded_pieces
 from tests.storage.workload import commit, open_engine, slots
 
 values = st.one_of(st.none(), st.integers(-5, 5), st.text("ab", max_size=3), st.lists(st.integers(0, 3), max_size=2))

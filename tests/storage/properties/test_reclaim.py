@@ -14,9 +14,7 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import StorageError
-from memoradb.core.temporal import Date, at_instant
 from memoradb.fuzz.thresholds import tiny, under
-from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT, UNBOUNDED_FORMAT
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties import key_index, layout, row_map, stored
@@ -25,21 +23,13 @@ from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.reclaim import reclaim
 from memoradb.storage.properties.values import Values
 from memoradb.storage.store.graph_store import COLUMN_BYTES, NAME_BYTES
+from tests.storage.archives import in_memory
 from tests.storage.internals import as_written
 from tests.storage.properties.writes import NODE, assign, create, delete
+from tests.storage.stored import sample_layouts
+from tests.storage.stored.sample_layouts import KINDS
 from tests.storage.work import calls_to
 from tests.storage.workload import PATH, open_engine
-
-KINDS = {
-    "integer": lambda n: n,
-    "string": lambda n: f"{n:0200}",
-    "date": Date,
-    "zoned": lambda n: at_instant(n, n % 3 * 3600),
-    "list": lambda n: [str(n)] * 9,
-    "vector": lambda n: [n + 0.5] * 16,
-    "misfit": lambda n: n if n % 20 else "odd",
-    "mixed": lambda n: (n, str(n), [n + 0.5] * 8)[n % 3],
-}
 
 
 def file_sizes(engine):
@@ -59,10 +49,10 @@ def assert_holds(snapshot, nodes):
 class Model:
     """An engine, and the properties that its nodes should have after random writes."""
 
-    def __init__(self, seed):
+    def __init__(self, seed, archive=None):
         self.random = random.Random(seed)
-        self.engine = open_engine(MemoryVfs())
-        self.nodes = {}
+        self.engine = open_engine(in_memory(archive) if archive else MemoryVfs())
+        self.nodes = sample_layouts.live_nodes() if archive else {}
 
     def values(self, key, count):
         share = self.random.choice([0, 0.05, 0.9, 1])
@@ -90,9 +80,8 @@ class Model:
                 if value is None:
                     del node[key]
 
-    def checkpoint(self, format=FORMAT):
+    def checkpoint(self):
         """Write a checkpoint, with commits between its steps."""
-        self.engine.checkpointer.format = lambda: format
         self.engine.checkpointer.give_way = lambda: self.random.random() < 0.05 and self.write()
         self.engine.checkpoint()
 
@@ -115,12 +104,14 @@ def seed(request):
         yield request.param
 
 
-def test_all_snapshots_agree_with_a_model_through_checkpoints_and_restarts(seed, small_limits):
-    model, held = Model(seed), []
+@pytest.mark.parametrize("archive", [None, "dense-columns", "unbounded-columns"])
+def test_all_snapshots_agree_with_a_model_through_checkpoints_and_restarts(archive, seed, small_limits):
+    model = Model(seed, archive)
+    held = [(model.engine.snapshot(), dict(model.nodes))] if seed < 2 else []
     for _ in range(10):
         for _ in range(6):
             model.write()
-        model.checkpoint(model.random.choice([FORMAT, FORMAT, FORMAT, UNBOUNDED_FORMAT, DENSE_FORMAT]))
+        model.checkpoint()
         held.append((model.engine.snapshot(), dict(model.nodes)))
         for state in held:
             assert_holds(*state)
@@ -207,12 +198,8 @@ def test_one_huge_value_is_worth_a_rebuild_and_one_small_value_is_not(wrap, is_d
 
 @pytest.mark.parametrize("fault", [Fault.CRASH, Fault.ENOSPC])
 def test_a_fault_at_any_step_of_an_upgrade_that_reclaims_loses_nothing(fault, small_limits):
-    engine = open_engine(MemoryVfs())
-    engine.checkpointer.format = lambda: DENSE_FORMAT
-    create(engine, 100, x=map(str, range(100)), y=[None] * 99 + [1])
-    delete(engine, range(1, 80))
-    hashed, disk = engine.store.state_hash(), engine.vfs
-    engine.close()
+    disk = in_memory("dense-columns")
+    hashed = open_engine(disk.copy()).store.state_hash()
     for step in range(999):
         vfs = disk.copy()
         engine = open_engine(vfs)
@@ -224,7 +211,8 @@ def test_a_fault_at_any_step_of_an_upgrade_that_reclaims_loses_nothing(fault, sm
         assert engine.store.state_hash() == open_engine(vfs.image()).store.state_hash() == hashed
         if vfs.operations < number:
             break
-    assert step > 5 and len(engine.store.column(NODE, "x").layout.rows) == 21
+    assert step > 5 and len(engine.store.column(NODE, "rare").layout.rows) == 1
+    assert_holds(engine.snapshot(), sample_layouts.live_nodes())
 
 
 def test_rare_keys_take_little_room_and_are_not_read_for_other_nodes():
@@ -321,19 +309,18 @@ def test_unused_strings_are_searched_only_after_a_string_is_lost(kind, dead, sea
     assert calls_to(Values.unused_string_bytes, is_rebuilt, column_with(map(kind, range(100))), dead) == searches
 
 
-def test_unused_strings_are_weighed_against_the_files_and_not_the_memory():
+def test_unused_strings_are_weighed_against_the_files_and_not_the_memory(monkeypatch):
+    monkeypatch.setattr(stored, "SMALL_VALUES_MAX", 0)
     column = column_with(map(str, range(100)))
-    pin = stored.ColumnPin("p", column, 0, is_dense=True)
+    pin = stored.ColumnPin("p", column, 0)
     pin.installed(as_written(pin.dump()))
     column.overwrite(np.arange(40), ListColumn(["99"] * 40))
     assert is_rebuilt(column)
 
 
-@pytest.mark.parametrize(("format", "rows"), [(DENSE_FORMAT, 100), (FORMAT, 10)])
-def test_nothing_is_reclaimed_in_the_dense_format(format, rows):
+def test_a_checkpoint_frees_the_rows_of_deleted_nodes():
     with closing(open_engine(MemoryVfs())) as engine:
-        engine.checkpointer.format = lambda: format
         create(engine, 100, k=range(100))
         delete(engine, range(10, 100))
         engine.checkpoint()
-        assert len(engine.store.columns[NODE]["k"].layout.rows) == rows
+        assert len(engine.store.columns[NODE]["k"].layout.rows) == 10

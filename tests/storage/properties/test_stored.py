@@ -1,4 +1,4 @@
-"""A column goes through checkpoints of both formats, and an unchanged one costs them nothing."""
+"""A column goes through checkpoints, and an unchanged one costs them nothing."""
 
 import pytest
 from pyroaring import BitMap
@@ -22,16 +22,16 @@ def large(start=0):
     return column
 
 
-def checkpoint(column, is_dense=False):
-    pin = ColumnPin("p", column, 0, is_dense)
+def checkpoint(column):
+    pin = ColumnPin("p", column, 0)
     sections = as_written(pin.dump())
     pin.installed(sections)
     return sections
 
 
-def reopened(column, is_dense=False):
+def reopened(column):
     found = PropertyColumn()
-    load_column(found, "p", checkpoint(column, is_dense))
+    load_column(found, "p", checkpoint(column))
     return found
 
 
@@ -40,24 +40,11 @@ def test_the_owners_are_stored():
     assert found.is_surveyed and found.owners == BitMap(range(5, 5 + COUNT))
 
 
-def test_the_dense_format_has_no_owners_even_after_a_checkpoint_that_had():
-    *_, head = checkpoint(reopened(large()), is_dense=True)
-    assert not head.arrays and set(head.metadata) == {"form", "length"}
-
-
-@pytest.mark.parametrize("was_dense", [False, True])
-@pytest.mark.parametrize("is_dense", [False, True])
-def test_a_listed_slot_keeps_its_value_from_any_format_to_any(was_dense, is_dense):
-    column = reopened(large(), was_dense)
+def test_a_listed_slot_keeps_its_value():
+    column = reopened(large())
     column.append_one(FAR, -1)
-    found = reopened(column, is_dense)
+    found = reopened(column)
     assert [found.newest(slot) for slot in (7, COUNT, FAR)] == [7, None, -1]
-
-
-def test_a_column_without_known_owners_never_counts_as_stored():
-    column = reopened(large(), is_dense=True)
-    checkpoint(column)
-    assert column.stored is None
 
 
 def test_an_unchanged_column_is_not_pinned_again():
@@ -67,12 +54,6 @@ def test_an_unchanged_column_is_not_pinned_again():
 
 def test_undo_is_not_searched_without_a_write_after_the_pin():
     assert calls_to(Overwrites.since, checkpoint, large()) == 0
-
-
-def test_a_column_does_not_adopt_the_files_of_its_dense_copy():
-    column = large(start=FAR)
-    checkpoint(column, is_dense=True)
-    assert column.layout.values.file_bytes == 0
 
 
 @pytest.mark.parametrize(("length", "has_sections"), [(10, False), (100_000, True)])

@@ -15,8 +15,8 @@ from memoradb.storage.disk.section import Section
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties import vector_heap
 from memoradb.storage.properties.column import Form, PropertyColumn
-from memoradb.storage.properties.pieces import encoded_pieces
 from memoradb.storage.properties.stored import ColumnPin, load_column
+from tests.storage.internals import encoded_pieces
 from tests.storage.killed import copy_as_if_killed
 
 

@@ -14,6 +14,9 @@ from bench.turnover.workloads import KINDS, WORKLOADS, create, text
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.fuzz import thresholds
+from memoradb.storage.checkpoint.manifest import FORMAT, newest_manifests, read_manifest
+from memoradb.storage.disk.derived import search_index_of
+from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.index.frozen import StringRun
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.opening.check import check
@@ -21,6 +24,7 @@ from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.store.reclaimer import DELAY_SECONDS
 from tests import campaigns
 from tests.storage import documents
+from tests.storage.archives import unpack
 from tests.storage.reachable import bytes_by_field, reachable_bytes
 from tests.storage.vector.indexes import link_from
 
@@ -252,6 +256,30 @@ def test_only_the_segments_that_are_mostly_dead_are_written_again(tmp_path):
         expected = db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows
     with memoradb.open(tmp_path) as db:
         assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected != []
+
+
+@pytest.mark.parametrize("name", ["67932ab-closed", "14e83bd-closed", "5c8d172-closed", "59da1a4-closed"])
+def test_a_checkpoint_of_an_earlier_format_loses_its_outgrown_indexes_and_keeps_its_state(name, tmp_path, monkeypatch):
+    def search_files():
+        manifest = read_manifest(RealVfs(), str(path), old.number)
+        return [file for file in manifest.files if search_index_of(file.section)]
+
+    monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.SPACING_TRANSACTIONS", 1)
+    unpack(name, tmp_path)
+    [path] = [log.parent for log in tmp_path.rglob("log")]
+    old = next(newest_manifests(RealVfs(), str(path)))
+    assert old.format < FORMAT and search_files()
+    search = "MATCH (n:Note) SEARCH n IN (FULLTEXT INDEX notes FOR 'river') RETURN n.text ORDER BY n.text"
+    with memoradb.open(path, history="1GB") as db:
+        expected = db.execute(search).rows
+        db.execute("MATCH (n) DETACH DELETE n")
+        for _ in range(3):
+            db.execute("CREATE ()")
+            db.checkpoint()
+    assert not search_files()
+    with memoradb.open(path, history="1GB") as db:
+        assert db.execute(f"AS OF TRANSACTION {old.transaction} {search}").rows == expected != []
+    assert check(str(path)).ok
 
 
 # --- beside the writer

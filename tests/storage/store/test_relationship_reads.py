@@ -7,10 +7,10 @@ import pytest
 
 import memoradb
 from memoradb.fuzz import thresholds
-from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull, part_of, sums_of
 from tests import campaigns
+from tests.storage.archives import unpack
 from tests.storage.store.spaced_nodes import NODES, OWN_SPACE, with_nodes
 
 TYPES = [f"T{number}" for number in range(12)]
@@ -91,8 +91,8 @@ def check_facts(view, chance, has_nulls):
     assert view.statistics.relationships_between("N", type, None) == sum(start in members for start, _ in edges)
 
 
-def play(path, chance):
-    db, views = with_nodes(path), []
+def play(db, path, chance):
+    views = []
     for _ in range(30):
         match chance.choice(("add", "add", "add", "delete", "delete", "change", "change", "checkpoint", "reopen")):
             case "add":
@@ -103,7 +103,6 @@ def play(path, chance):
                 change = chance.choice(("SET n:N", "REMOVE n:N", "SET n.k = 1", "REMOVE n.k"))
                 db.execute(f"MATCH (n) WHERE id(n) = {chance.randrange(2)} {change}")
             case "checkpoint":
-                db.storage.checkpointer.format = chance.choice((lambda: FORMAT, lambda: DENSE_FORMAT))
                 db.checkpoint()
             case "reopen":
                 db.close()
@@ -122,7 +121,17 @@ def play(path, chance):
 def test_every_snapshot_reads_its_own_relationships(seeds, tmp_path):
     for seed in seeds:
         with thresholds.for_seed(seed):
-            play(tmp_path / str(seed), random.Random(seed))
+            path = tmp_path / str(seed)
+            play(with_nodes(path), path, random.Random(seed))
+
+
+@campaigns.seeds(quick=1, long=5, soak=150)
+def test_every_snapshot_reads_its_own_relationships_after_an_upgrade_from_the_dense_format(seeds, tmp_path):
+    for seed in seeds:
+        unpack("dense-relationships", tmp_path / str(seed))
+        with thresholds.for_seed(seed):
+            path = tmp_path / str(seed) / "db"
+            play(memoradb.open(path, durability="relaxed"), path, random.Random(seed))
 
 
 def test_a_checkpoint_reclaims_deleted_relationships_while_a_reader_keeps_them(tmp_path):

@@ -1,6 +1,7 @@
 """``59da1a4-documents`` with further nodes, written under tiny limits so that it has each form of checkpoint format 6.
 
-``python -m tests.storage.stored.sample_bounded`` wrote ``written-documents``.
+``python -m tests.storage.stored.sample_bounded`` wrote ``written-documents``. It needs a release that can still write
+format 5, such as cef181d, with its ``src`` on ``PYTHONPATH``.
 """
 
 from pathlib import Path
@@ -30,10 +31,10 @@ QUESTIONS = (
 
 
 def make(folder):
-    """Write the pages in the previous format, and change them in this one."""
+    """Write the pages in format 5, and change them in format 6."""
     unpack(sample_documents.NAME, folder)
     with memoradb.open(folder / "db") as db:
-        db.storage.checkpointer.format = lambda: UNBOUNDED_FORMAT
+        db.storage.checkpointer.format = lambda: 5
         db.execute(ADD_PAGES)
         db.execute("CALL db.checkpoint()")
     limits = (

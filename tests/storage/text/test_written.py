@@ -1,4 +1,4 @@
-"""Written words through changes, checkpoints of both formats, backfills, erasure and the guard."""
+"""Written words through changes, checkpoints, backfills, erasure and the guard."""
 
 import random
 from fnmatch import fnmatch
@@ -11,23 +11,28 @@ from memoradb.core.caller import Caller
 from memoradb.core.spaces import Spaces
 from memoradb.fuzz import thresholds
 from memoradb.memql.options import Options
-from memoradb.storage.checkpoint.manifest import FORMAT, TERMS_ONLY_FORMAT
+from memoradb.storage.checkpoint.manifest import newest_manifests
+from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.store.index_builder import IndexBuilder
 from memoradb.storage.text.settings import Settings
 from memoradb.storage.view import Element
 from tests.campaigns import seeds
 from tests.storage.archives import unpack
-from tests.storage.text.searching import PROCEDURE, fill, found
+from tests.storage.stored.sample_layouts import WORDS, spaces
+from tests.storage.text.searching import PROCEDURE, found
 from tests.traces import traces
 
-WORDS = [stem + ending for stem in ("walk", "talk", "jump") for ending in ("", "s", "ed", "ing")]
 WRITES = (
     "CREATE (:N {k: $k, u: $t})",
     "MATCH (n {k: $k}) DELETE n",
     "MATCH (n {k: $k}) SET n.u = [$t, 'x']",
     "MATCH (n) WHERE n.k % 3 = $k % 3 SET n.t = $t",
 )
+
+
+def text_files(path):
+    return [file for file in next(newest_manifests(RealVfs(), str(path))).files if file.section.startswith("text/")]
 
 
 def compare(view, chance):
@@ -65,17 +70,15 @@ def test_patterns_find_what_a_scan_finds_in_every_state(seeds, tmp_path, monkeyp
         monkeypatch.setattr(f"memoradb.storage.{name}", 4)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
     for seed in seeds:
-        chance, path = random.Random(seed), tmp_path / str(seed)
-        for opening, format in enumerate((TERMS_ONLY_FORMAT, FORMAT, FORMAT, TERMS_ONLY_FORMAT, FORMAT)):
+        chance, path = random.Random(seed), tmp_path / str(seed) / "db"
+        unpack("terms-only" if seed % 2 else "terms-only-passages", path.parent)
+        assert not list(path.glob("text/*written*"))
+        for _ in range(4):
             with (
                 thresholds.tiny([name for name in thresholds.TINY if "storage.text" in name]),
                 memoradb.open(path, durability="relaxed") as db,
             ):
-                cast(Any, db.storage.checkpointer).format = lambda format=format: format
-                if not opening:
-                    fill(db, WORDS, f"{{passages: {seed % 2 == 0}}}")
                 change_and_compare(db, chance)
-            assert opening or not list(path.glob("text/*written*"))
             assert check(str(path)).problems == [], seed
 
 
@@ -94,28 +97,38 @@ def test_an_index_of_the_last_release_gains_its_words_once_and_plain_searches_do
         assert db.execute(search, {"q": "*nning"}).rows == expected != []
 
 
-@pytest.mark.parametrize("format", [TERMS_ONLY_FORMAT, FORMAT])
-def test_no_file_has_the_written_words_of_erased_text(tmp_path, format):
-    with memoradb.open(tmp_path) as db:
-        cast(Any, db.storage.checkpointer).format = lambda: format
-        fill(db, ["Quixotically Zanzibar.com", "Walking"])
-    with memoradb.open(tmp_path) as db:
+def test_an_index_of_which_a_release_has_copied_only_the_head_is_built_again(tmp_path):
+    unpack("head-only", tmp_path)
+    assert [file.section for file in text_files(tmp_path / "db")] == ["text/index-0"]
+    for _ in range(2):
+        with memoradb.open(tmp_path / "db") as db:
+            expected = set(db.execute("MATCH (n) WHERE n.t STARTS WITH 'walk' RETURN n.k").column("n.k"))
+            assert found(db, "walk") == found(db, "wal*") == expected != set()
+    assert len(text_files(tmp_path / "db")) > 1 and check(str(tmp_path / "db")).ok
+
+
+@pytest.mark.parametrize("is_terms_only", [True, False])
+def test_no_file_has_the_written_words_of_erased_text(tmp_path, is_terms_only):
+    path = tmp_path / "db"
+    if is_terms_only:
+        unpack("terms-only-spaces", tmp_path)
+    else:
+        with memoradb.open(path) as db:
+            spaces(db)
+    with memoradb.open(path) as db:
         assert found(db, "quixotically*") == {0}
-        db.execute("CREATE (:N {k: 2, t: 'Talking'})")
+        db.execute("CREATE (:N {k: 2, t: 'Stalking'})")
         db.storage.checkpoint()
-        assert list(tmp_path.glob("text/*written*")) and traces(tmp_path, ["quixotically"])
+        assert list(path.glob("text/*written*")) and traces(path, ["quixotically"])
         db.execute("MATCH (n {k: 0}) CALL db.erase(n) YIELD erasure RETURN erasure")
         assert not found(db, "quixotically*") and found(db, "*lking") == {1, 2}
-    assert not traces(tmp_path, ["quixot", "zanzib"]) and check(str(tmp_path)).ok
+    assert not traces(path, ["quixot", "zanzib"]) and check(str(path)).ok
 
 
 def test_a_restricted_transaction_and_the_past_find_words_that_the_index_lacks(tmp_path, monkeypatch):
     monkeypatch.setattr(IndexBuilder, "renew", lambda _: None)
-    with memoradb.open(tmp_path) as db:
-        cast(Any, db.storage.checkpointer).format = lambda: TERMS_ONLY_FORMAT
-        fill(db, ["walking", "talking"])
-        db.execute("MATCH (n {k: 0}) SET n.space = 'ada'")
-    with memoradb.open(tmp_path) as db:
+    unpack("terms-only-spaces", tmp_path)
+    with memoradb.open(tmp_path / "db") as db:
         with db.restricted("ada").transaction() as transaction:
             transaction.execute("CREATE (:N {k: 2, t: 'jumping'})")
             assert found(transaction, "*ing") == {0, 2}
