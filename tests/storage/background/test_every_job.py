@@ -140,7 +140,8 @@ def test_an_unexpected_exception_is_reported_and_retried_until_the_job_recovers(
 
 @pytest.mark.parametrize("tick", [False, True])
 def test_under_freezegun_every_job_finishes(tick, tmp_path):
-    with freeze_time("2024-05-06", tick=tick), busy_database(tmp_path) as db:
+    # Searching that package would make it import pydantic, which would keep the frozen ``datetime`` for later tests.
+    with freeze_time("2024-05-06", tick=tick, ignore=["huggingface_hub"]), busy_database(tmp_path) as db:
         supervisor = db.storage.supervisor
         jobs = [job_of(db, task) for task in TASKS]
         supervisor.uses_threads = True

@@ -101,11 +101,11 @@ def test_recall_puts_the_whole_word_first(question, others):
     rivals = ["11.3 is out", "3 of 11 failed", "It needs 2.3.11"]
     with memoradb.open() as db:
         texts = [wanted, *(f"{rivals[number % 3]} in run{number}" for number in range(others))]
-        db.memory.storeAll([{"content": text} for text in texts])
+        db.memory.store_all([{"content": text} for text in texts])
         assert db.memory.recall(question)[0].content == wanted
 
 
 def test_recall_finds_a_version_within_a_chinese_question():
     with memoradb.open() as db:
-        db.memory.storeAll([{"content": text} for text in ("版本3.11发布", "版本11.3发布")])
+        db.memory.store_all([{"content": text} for text in ("版本3.11发布", "版本11.3发布")])
         assert db.memory.recall("版本3.11发布")[0].content == "版本3.11发布"

@@ -97,6 +97,16 @@ def test_an_index_of_the_last_release_gains_its_words_once_and_plain_searches_do
         assert db.execute(search, {"q": "*nning"}).rows == expected != []
 
 
+def test_a_state_from_before_the_backfill_finds_the_words_of_a_row_that_it_skipped(tmp_path, monkeypatch):
+    monkeypatch.setattr(IndexBuilder, "renew", lambda _: None)
+    unpack("terms-only", tmp_path)
+    with memoradb.open(tmp_path / "db") as db:
+        before = db.snapshot()
+        db.execute("MATCH (n {t: 'walking'}) DELETE n")
+        assert {WORDS[k] for k in found(db, "*ing")} == {"talking", "jumping"}
+        assert {WORDS[slot] for slot in before.text_search("i", "*ing").slots} == {"walking", "talking", "jumping"}
+
+
 def test_an_index_of_which_a_release_has_copied_only_the_head_is_built_again(tmp_path):
     unpack("head-only", tmp_path)
     assert [file.section for file in text_files(tmp_path / "db")] == ["text/index-0"]
