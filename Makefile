@@ -58,7 +58,7 @@ endef
 
 run: $(VENV)/.run ## Start a server with sample data (the default)
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
-	@$(BIN)/memoradb serve --data $(DATA) --sample python \
+	@$(BIN)/memoradb serve --data $(DATA) --sample python --no-auth \
 		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT) $(addprefix --bolt-port ,$(BOLT_PORT))
 
 help: ## List the targets

@@ -19,7 +19,9 @@ from typing import Any, Final, TypeVar
 from memoradb.consensus.raft.messages import FORMAT
 from memoradb.core.clock import monotonic
 from memoradb.server.client import connect
+from memoradb.server.owner_token import FILE
 from memoradb.server.peers.authority import Authority
+from memoradb.server.stored import FRONT
 
 from .management.bootstrap import init
 from .management.status import working_voters
@@ -83,6 +85,12 @@ class LocalMember:
         """Whether the engine is alive."""
         return self.process is not None and self.process.poll() is None
 
+    @property
+    def token(self) -> str | None:
+        """The token in its environment, or else the owner's, once it has made that."""
+        made = (file.read_text().strip() for file in (self.data / FILE, self.data / FRONT / FILE) if file.exists())
+        return self.environment.get("MEMORADB_TOKEN") or next(made, None)
+
     def start(self, wait: bool = True) -> None:
         """Start the server unless it is running, and by default wait until it answers."""
         if not self.is_running:
@@ -125,7 +133,7 @@ class LocalMember:
         """Return the status and JSON of a route below /api/v1. Raise ``RuntimeError`` if the server has ended."""
         if not self.is_running:
             raise RuntimeError(f"Member {self.number} has ended:\n{self.output()}")
-        headers = {"Authorization": f"Bearer {token}"} if (token := self.environment.get("MEMORADB_TOKEN")) else {}
+        headers = {"Authorization": f"Bearer {token}"} if (token := self.token) else {}
         with closing(HTTPConnection(self.http.removeprefix("http://"), timeout=30)) as connection:
             connection.request(method, f"/api/v1/{route}", None if body is None else json.dumps(body), headers)
             response = connection.getresponse()

@@ -55,8 +55,8 @@ class Caller(Struct, frozen=True):
     """The roles that its user or token does not have."""
     import_hosts: str = ""
     """The hosts that its LOAD CSV may read from, separated by commas."""
-    has_window_key: bool = False
-    """Whether it is a window with the secret that is kept in the data directory."""
+    has_owner_token: bool = False
+    """Whether it is a window with the token that is kept in the data directory."""
 
     @property
     def name(self) -> str:
@@ -71,7 +71,7 @@ class Caller(Struct, frozen=True):
     @property
     def may_see_files(self) -> bool:
         """Whether it could read the user's files itself, and so may be told what they have."""
-        return (self.is_local or self.has_window_key) and not (self.is_restricted or self.is_forwarded)
+        return (self.is_local or self.has_owner_token) and not (self.is_restricted or self.is_forwarded)
 
 
 OWNER: Final = Caller()

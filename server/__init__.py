@@ -24,7 +24,8 @@ with them.
   ``provider`` verifies the tokens of an identity provider.
 - ``models`` gives all databases the embedding and the language model of the settings.
 - ``options`` has read levels and bookmarks.
-- ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
+- ``owner_token`` is the credential of a server that was given none, and ``token_file`` reads a token for either side.
+- ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
 - ``peers/`` has the addresses and certificates by which servers know each other.
 - ``fleet/`` lets several servers share the databases of one object store.

@@ -222,7 +222,8 @@ class Authority:
                 raise AuthenticationError(
                     "The user's password has changed, or the user is gone.", hint="Sign in again."
                 )
-            raise AuthenticationError("A valid token is needed.", hint=hint)
+            is_empty = isinstance(secret, str) and not secret.strip()
+            raise AuthenticationError("The token is empty. " * is_empty + "A valid token is needed.", hint=hint)
         if found.user and found.user.is_suspended:
             raise AuthenticationError(f"The user `{found.name}` is suspended.", hint="Ask an administrator.")
         if (expires := found.token and found.token.expires) and expires.timestamp() * 1e9 <= self._clock.now_ns():

@@ -15,8 +15,8 @@ class ServerConfig:
     """The settings of a server. Port 0 disables a protocol.
 
     Clients must present ``token`` or a named token; see ``tokens``. With neither, authentication is off, which is
-    allowed only on loopback. ``settings`` describes the other fields. A negative ``slow_statement_ms`` turns the log of
-    slow statements off.
+    allowed only on loopback, and which ``memoradb serve`` does only if told to. ``settings`` describes the other
+    fields. A negative ``slow_statement_ms`` turns the log of slow statements off.
     """
 
     host: str = "127.0.0.1"

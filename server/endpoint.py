@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import hmac
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,9 +16,9 @@ from .config import ServerConfig
 from .core import core_of
 from .first_runs import FirstRuns
 from .local_route import LocalRoute
+from .owner_token import is_owner_token
 from .request import OwnerRoute, Request, Route
 from .statement_log import StatementLog
-from .window_key import read_key
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -73,8 +72,8 @@ class Endpoint:
         """In a fleet, returns the route to a database's owner. The flag says whether that should open it."""
         self.application: Any = None
         """In a fleet, the HTTP routes for the requests that other servers relay."""
-        self.key_directory = database.storage.path
-        """Where the key of the window lies."""
+        self.token_directory = database.storage.path
+        """Where the owner's token lies."""
         self.readers = None
         if self.config.workers:
             from .readers.pool import ReaderPool
@@ -122,11 +121,10 @@ class Endpoint:
         if (checkpointer := self.core.database.storage.checkpointer) is not None:
             checkpointer.expect_takeover()
 
-    def is_window_key(self, secret: str) -> bool:
-        """Return whether a secret is the one in the link to the store's window."""
-        directory = self.system.key_directory
-        key = read_key(directory) if directory else ""
-        return bool(key) and hmac.compare_digest(key.encode(), secret.encode(errors="replace"))
+    def is_owner_token(self, secret: str) -> bool:
+        """Return whether a secret is the token in the data directory."""
+        directory = self.system.token_directory
+        return directory is not None and is_owner_token(directory, secret)
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""

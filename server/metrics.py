@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from itertools import accumulate
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import StorageError
 from memoradb.core.printable import printable
@@ -36,9 +36,11 @@ _COUNTER: Final = re.compile(
 )
 """The names of the metrics that only grow. All others are gauges."""
 
+_WORDS: Final = (str, bool, list, dict)
+
 
 def health(endpoint: Endpoint) -> dict[str, object]:
-    """Return the public health report. It omits the reason for a failure, which names paths."""
+    """Return the health report. It omits the reason for a failure, which names paths."""
     endpoint.note_activity()
     storage, cluster = endpoint.core.database.storage, endpoint.route.health()
     counts = {"nodes": storage.statistics.nodes(), "relationships": storage.statistics.relationships()}
@@ -54,6 +56,16 @@ def health(endpoint: Endpoint) -> dict[str, object]:
         **({} if endpoint.authority.has_limits else counts),
         **({"backup": _backup_health(endpoint.backup_status())} if endpoint.backup_status else {}),
     }
+
+
+def words_of_state(report: dict[str, Any]) -> dict[str, object]:
+    """Return what a stranger may know of a health report: no version and no number.
+
+    >>> words_of_state({"status": "healthy", "version": "1.0", "backup": {"state": "ok", "position": 7}})
+    {'status': 'healthy', 'backup': {'state': 'ok'}}
+    """
+    kept = {name: value for name, value in report.items() if name != "version" and type(value) in _WORDS}
+    return {name: words_of_state(value) if type(value) is dict else value for name, value in kept.items()}
 
 
 def _unsynced_seconds(endpoint: Endpoint) -> float:

@@ -24,8 +24,7 @@ from memoradb.memql.administration.catalogue import Token
 from memoradb.memql.administration.secrets import check_name, new_token, token_hash
 from memoradb.memql.syntax.suggest import did_you_mean
 from memoradb.storage.disk.vfs import Lock, RealVfs, sync_descriptor, translate
-
-FILE: Final = "tokens.json"
+from memoradb.storage.opening.directory import TOKENS
 
 UNNAMED: Final = "token"
 """The name under which the single token from the settings appears."""
@@ -41,7 +40,7 @@ class Tokens:
 
     def __init__(self, directory: str | None, single: str | None = None) -> None:
         """``directory`` is None for an in-memory database. ``single`` is ``ServerConfig.token``."""
-        self._path = None if directory is None else os.path.abspath(os.path.join(directory, FILE))
+        self._path = None if directory is None else os.path.abspath(os.path.join(directory, TOKENS))
         self._single = [] if single is None else [Token(UNNAMED, token_hash(single))]
         self._by_hash = {token.sha256: token for token in self._single}
         self._required = single is not None
@@ -97,7 +96,7 @@ class Tokens:
 
 def read_tokens(directory: str) -> list[Token]:
     """Return the named tokens, oldest first. Raise ``ConfigurationError`` if their file is unreadable."""
-    path = Path(directory, FILE)
+    path = Path(directory, TOKENS)
     try:
         return msgspec.json.decode(path.read_bytes(), type=list[Token])
     except (FileNotFoundError, NotADirectoryError):
@@ -135,18 +134,26 @@ def revoke_token(directory: str, name: str) -> None:
 @contextmanager
 def _changing(directory: str) -> Iterator[dict[str, Token]]:
     """Yield the tokens by name under a lock, then replace their file atomically and durably."""
-    path = os.path.join(directory, FILE)
-    lock = _lock(directory)
-    try:
+    path = os.path.join(directory, TOKENS)
+    with token_lock(directory):
         tokens = {token.name: token for token in read_tokens(directory)}
         yield tokens
         temporary = f"{path}.tmp"  # a name that the data directory knows, should a crash leave the file
-        Path(temporary).unlink(missing_ok=True)
-        with AtomicWrite(path, sync=sync_descriptor, temporary=temporary) as file:
-            file.write(msgspec.json.format(msgspec.json.encode(list(tokens.values()))) + b"\n")
+        try:
+            Path(temporary).unlink(missing_ok=True)
+            with AtomicWrite(path, sync=sync_descriptor, temporary=temporary) as file:
+                file.write(msgspec.json.format(msgspec.json.encode(list(tokens.values()))) + b"\n")
+        except OSError as error:
+            raise translate(error, path) from error
         RealVfs().sync_directory(directory)
-    except OSError as error:
-        raise translate(error, path) from error
+
+
+@contextmanager
+def token_lock(directory: str) -> Iterator[None]:
+    """Keep other processes from changing a directory's tokens."""
+    lock = _lock(directory)
+    try:
+        yield
     finally:
         lock.release()
 

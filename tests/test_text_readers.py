@@ -26,8 +26,8 @@ from memoradb.exchange import importing
 from memoradb.exchange.markdown_files import Export
 from memoradb.fuzz.script import read_script
 from memoradb.server.client.assistant import Remote
+from memoradb.server.owner_token import ensure_token
 from memoradb.server.settings import Settings
-from memoradb.server.window_key import ensure_key
 from tests.cli.command import memoradb as run_command
 from tests.server.served import serve
 from tests.window.visitor import Visitor
@@ -105,7 +105,7 @@ def as_memories(file, **options):
 
 def uploaded(file, encoding=""):
     with serve(path=mkdtemp(dir=".")) as served:
-        owner = Visitor(f"{served.http_url}/?token={ensure_key(served.database.storage.path)}")
+        owner = Visitor(f"{served.http_url}/?token={ensure_token(served.database.storage.path)}")
         path = f"{owner.place}api/import?name={file.name}&encoding={encoding}"
         if failed := served.request("POST", path, file.read_bytes(), {"Cookie": owner.cookie}).json()["failed"]:
             raise Refused(failed)

@@ -30,7 +30,7 @@ from bench.report import ROUNDS, Row, publish
 from bench.retrieval.data import questions
 from bench.retrieval.stores import Stores, copied
 from bench.served.run import HOST, Server, body_of, repeating
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.window.browser import chromium, settle, violations
 from ui import build
 
@@ -237,7 +237,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         stores = Stores(Path(arguments.stores or folder))
         with copied(stores.with_sample(arguments.memories)) as data:
-            key, rows = ensure_key(str(data)), []
+            key, rows = ensure_token(str(data)), []
             with closing(Server(data)) as server, chromium() as browser:
                 link = f"http://{HOST}:{server.port}/?token={key}"
                 if arguments.only != "others":

@@ -5,7 +5,7 @@ in the wire protocol, and are identified by an id over HTTP.
 
 ``address`` chooses between ``http_client`` and ``wire_client``. They share ``connections`` (sockets), ``tls``,
 ``routing`` (the members of a cluster) and ``pooled`` (the back end), and with joined databases ``pool`` and ``remote``.
-``token_file`` reads a token for either side of a connection.
+``own_servers`` finds the token of a server that the same user runs on this machine.
 ``assistant`` is the ``--url`` of assistants, and ``releases`` refuses a server that is too old.
 """
 

@@ -15,6 +15,7 @@ from memoradb.result import Values, checked_values
 
 from .connections import dial
 from .http_client import HttpClient
+from .own_servers import OwnerTokens
 from .pooled import CONNECTIONS_MAX
 from .tls import dial_tls, trusting
 from .wire_client import WireClient
@@ -45,7 +46,7 @@ def connect(
     Args:
         url: the address; with TLS ``https://`` or ``memoradb+s://``. For a cluster, give several in a list or with
             commas: ``memoradb://a,b,c``.
-        token: the access token.
+        token: the access token. Without one or a user, a server that you run on this machine is sent its own.
         user: a user's name, instead of a token.
         password: that user's password.
         ca_file: the authorities to trust for TLS, in PEM. The default is MEMORADB_CA_FILE, or else the system's.
@@ -75,6 +76,9 @@ def connect(
         )
     elif ca_file is not None:
         raise ConfigurationError("A CA file needs an address with TLS: https:// or memoradb+s://.")
+    if credential is None:
+        credential = OwnerTokens(reach)
+        reach = credential.dial
     dials = [partial(reach, *_place(text, scheme), timeout=timeout) for text in urls]
     database = _database(urls, database)
     client = HttpClient if scheme.startswith("http") else WireClient

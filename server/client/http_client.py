@@ -87,10 +87,6 @@ class HttpConnection(RoutedConnection):
         super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._must_greet = len(dials) == 1 and self._retry_seconds > 0
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
-        if isinstance(token, tuple):
-            self._headers["Authorization"] = f"Basic {b64encode(':'.join(token).encode()).decode()}"
-        elif token is not None:
-            self._headers["Authorization"] = f"Bearer {token}".encode().decode("latin-1")  # sent as UTF-8
 
     def send_statement(
         self,
@@ -149,6 +145,11 @@ class HttpConnection(RoutedConnection):
         # Without a greeting: a hook connects for each request, and its user is waiting.
         return super()._routed(lambda terms: self._json("POST", path, body, terms), writes=True)
 
+    def bearer_token(self) -> str | None:
+        """Return the token that the server is sent."""
+        self._connect()
+        return self._token if isinstance(self._token, str) else None
+
     def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
         headers = self._headers | {"Content-Type": "application/json", "Accept": "application/json"}
@@ -164,6 +165,7 @@ class HttpConnection(RoutedConnection):
         self, method: str, path: str, body: bytes, headers: dict[str, str], terms: RequestOptions | None = None
     ) -> tuple[int, str, bytes]:
         path = f"/db/{quote(self._database_name, safe='', errors='replace')}{path}" if self._database_name else path
+        headers = headers | self._authorization
         try:
             self._connection.request(method, path, body, headers | to_headers(terms) if terms else headers)
             response = self._connection.getresponse()
@@ -181,7 +183,7 @@ class HttpConnection(RoutedConnection):
     # --- the connection
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with contextlib.closing(HttpConnection([partial(dial, timeout=seconds)], None, seconds)) as probe:
+        with contextlib.closing(HttpConnection([partial(dial, timeout=seconds)], self._credential, seconds)) as probe:
             probe._routed(probe._ask_standing)
             return probe._standing
 
@@ -207,12 +209,14 @@ class HttpConnection(RoutedConnection):
         if self._connection.sock is None or is_dropped(self._connection.sock):
             self._disconnect()
             self._connection = http.client.HTTPConnection(*cast("partial[Any]", self._dials[0]).args)
+            self._connection.auto_open = False  # only ``_dial`` knows which token a server may be sent
             try:
                 self._connection.sock = self._dial()
             except ProtocolError as error:
                 if error.hint:  # TLS has failed, and says why
                     raise
-                raise self._unreachable(error.__cause__) from error
+                raise self._unreachable(error.__cause__ or error) from error
+            self._authorization = _authorization(self._token)
 
     def _dial(self) -> socket.socket:
         connection = super()._dial()
@@ -222,7 +226,7 @@ class HttpConnection(RoutedConnection):
         return watched(connection, shorten_timeout(connection, TICK_SECONDS), lambda: client._pass_on_interrupt())
 
     def _start_disconnected(self) -> None:
-        self._connection = http.client.HTTPConnection("")
+        self._connection, self._authorization = http.client.HTTPConnection(""), dict[str, str]()
 
     def __del__(self) -> None:
         # Only the socket: in a forked child, closing a response would wait for the thread that was reading it.
@@ -245,6 +249,12 @@ class HttpConnection(RoutedConnection):
             for name in list(self._open):
                 self.end(name, commit=False)
         super().close()
+
+
+def _authorization(token: str | tuple[str, str] | None) -> dict[str, str]:
+    if isinstance(token, tuple):
+        return {"Authorization": f"Basic {b64encode(':'.join(token).encode()).decode()}"}
+    return {} if token is None else {"Authorization": f"Bearer {token}".encode().decode("latin-1")}  # sent as UTF-8
 
 
 def _shown(origin: Origin | None) -> dict[str, Any]:

@@ -30,12 +30,13 @@ from memoradb.memql.result import StatementResult
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
 from .connections import no_answer, watched
+from .own_servers import OwnerTokens
 from .remote import FeedPage, RemoteCommit, client_closed
 
 T = TypeVar("T")
 
-Credential = str | tuple[str, str] | None
-"""A token, or a user's name and password."""
+Credential = str | tuple[str, str] | OwnerTokens | None
+"""A token, a user's name and password, or what has made the dials and finds a token for each connection."""
 
 Dial = Callable[..., socket.socket]
 """Connects to one server. If a client has several, each takes a ``timeout``."""
@@ -80,7 +81,9 @@ class RoutedConnection:
     ) -> None:
         max_age_ms(read)
         self.bookmark = 0
-        self._token, self._database_name = token, database
+        self._credential, self._database_name = token, database
+        self._token = None if isinstance(token, OwnerTokens) else token
+        """What the connected server is sent."""
         self._retry_seconds = RETRY_SECONDS if retry_seconds is None else retry_seconds
         self._awaits_first = len(dials) > 1 or bool(retry_seconds)
         """Whether to wait for a first answer. A lone address at which nobody answers is more often a mistake."""
@@ -288,10 +291,11 @@ class RoutedConnection:
     # --- members
 
     def _dial(self) -> socket.socket:
-        dial = self._dials[0]
-        if len(self._dials) == 1:
-            return dial()
-        return watched(dial(timeout=self._patience), self.timeout, partial(self._on_silence, dial))
+        dial, is_alone = self._dials[0], len(self._dials) == 1
+        connection = dial() if is_alone else dial(timeout=self._patience)
+        if isinstance(self._credential, OwnerTokens):
+            self._token = self._credential.of(connection)
+        return connection if is_alone else watched(connection, self.timeout, partial(self._on_silence, dial))
 
     def _on_silence(self, dial: Dial) -> None:
         self._pass_on_interrupt()

@@ -117,7 +117,7 @@ class WireConnection(RoutedConnection):
         self._socket.close()  # this never waits, and the server rolls back what was open
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with closing(WireConnection([partial(dial, timeout=seconds)], self._token)) as probe:
+        with closing(WireConnection([partial(dial, timeout=seconds)], self._credential)) as probe:
             return probe._standing
 
     def _open_socket(self) -> socket.socket:

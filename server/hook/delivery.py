@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 
 from memoradb.core import sections
 from memoradb.core.clock import monotonic
-from memoradb.core.errors import DeadlineExceeded, MemoraDBError
+from memoradb.core.errors import AuthenticationError, ConfigurationError, DeadlineExceeded, MemoraDBError
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.repository import Place
 from memoradb.memory.activity.conversations import SESSIONS_MAX
@@ -48,6 +48,8 @@ class _Queue:
         self.computing, self.delivering = asyncio.Lock(), asyncio.Lock()
         self.hint = ""
         """An undelivered remark about the repository."""
+        self.refusal, self.has_told_refusal = "", False
+        """Why the hook's server does not let it in, and whether the session's user knows."""
 
 
 _queues: WeakKeyDictionary[Endpoint, dict[Hashable, _Queue]] = WeakKeyDictionary()
@@ -117,6 +119,14 @@ class Delivery:
         self._has_hint = bool(self._queue.hint) and self._event.reaches_model
         return Briefing(f"{found.text}\n{self._queue.hint}".lstrip(), found.ids) if self._has_hint else found
 
+    def take_refusal(self) -> str:
+        """Return a line for the user if the hook lacks a valid token, once in each session."""
+        queue = self._queue
+        if queue.has_told_refusal or not queue.refusal:
+            return ""
+        queue.has_told_refusal = True
+        return f"MemoraDB cannot sign in to {self._event.url}. {queue.refusal} `memoradb doctor` says more."
+
     async def confirm(self) -> None:
         """Count the text as delivered."""
         if self._has_hint:
@@ -131,6 +141,8 @@ class Delivery:
             try:
                 return await self._answer()
             except MemoraDBError as error:
+                if self._server and isinstance(error, (AuthenticationError, ConfigurationError)):
+                    self._queue.refusal = error.message
                 if store := self._session.database.storage.path:  # the error's message may quote the prompt
                     HookFolder(store).log(f"recalling failed: {type(error).__name__}")
                 return _NOTHING

@@ -5,20 +5,24 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
-from ..metrics import health, latency_text, prometheus_text
+from ..metrics import health, latency_text, prometheus_text, words_of_state
 from .base import Handler
 
 PROMETHEUS: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
 class HealthHandler(Handler):
-    """GET /api/v1/health: unauthenticated, so that a load balancer needs no token."""
+    """GET /api/v1/health: a load balancer needs no token, but without one it gets no version and no number."""
 
     def authenticate(self) -> None:
         return None
 
+    def report(self) -> dict[str, object]:
+        """Return what the client may know."""
+        return words_of_state(health(self.endpoint)) if self.is_stranger else health(self.endpoint)
+
     async def get(self) -> None:
-        report = health(self.endpoint)
+        report = self.report()
         self.answer(report, 200 if report["status"] == "healthy" else 503)
 
 
@@ -34,7 +38,7 @@ class ReadyHandler(HealthHandler):
     """GET /api/v1/health/ready: 200 if clients should be sent here, which is healthy and not drained; else 503."""
 
     async def get(self) -> None:
-        report = health(self.endpoint)
+        report = self.report()
         is_drained = self.endpoint.is_draining or self.endpoint.route.health().get("drained")
         is_ready = report["status"] == "healthy" and not is_drained
         self.answer(report | {"ready": is_ready}, 200 if is_ready else 503)

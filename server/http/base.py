@@ -9,10 +9,11 @@ from http import HTTPStatus
 from typing import Any, ClassVar, Final
 from urllib.parse import quote, unquote
 
+from msgspec import structs
 from tornado.httputil import HTTPServerRequest
 from tornado.web import Application, HTTPError
 
-from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import ArgumentError, AuthenticationError, MemoraDBError, RemoteProtocolError
 from memoradb.core.outcomes import is_in_doubt
 
 from ..attempts import REFUSALS
@@ -209,6 +210,17 @@ class Handler(BodyHandler):
             accepts_stale=self.accepts_stale and not self.database_name,
         )
 
+    @property
+    def is_stranger(self) -> bool:
+        """Whether the server needs a credential, and the request has no valid one."""
+        if hasattr(self, "session"):
+            return False
+        try:
+            self.endpoint.authority.identify(getattr(self, "secret", None), accepts_stale=True)
+        except AuthenticationError:
+            return True
+        return False
+
     def request_options(self) -> RequestOptions | None:
         """Return the options in the headers, if there are any."""
         return options_in(self.request.headers)
@@ -260,7 +272,8 @@ class Handler(BodyHandler):
     # --- responses
 
     def flush(self, include_footers: bool = False) -> Any:
-        for name, value in to_headers((getattr(self, "session", None) or self.endpoint.route).status()).items():
+        status = (getattr(self, "session", None) or self.endpoint.route).status()
+        for name, value in to_headers(structs.replace(status, bookmark=0) if self.is_stranger else status).items():
             self.set_header(name, value)
         if self.endpoint.config.cors_origins and not self._has_sent_headers:
             self.add_header("Vary", "Origin")

@@ -71,13 +71,12 @@ def send_page(handler: Handler, *, held: Contents | None = None, form: Form | No
     """Answer with the server's page, which shows either what the database holds or the sign-in form."""
     endpoint = handler.endpoint
     page = _template().generate(
-        version=__version__,
+        version="" if handler.is_stranger else __version__,
         url=handler.base_url + handler.prefix,
         contents=held,
         shown=NAMES_MAX,
         form=form,
-        # Only `memoradb window` makes the store's window key the server's token.
-        needs_link=form is not None and endpoint.is_window_key(endpoint.config.token or ""),
+        takes_owner_token=endpoint.is_owner_token(endpoint.config.token or ""),
         has_users=bool(endpoint.authority.catalogue.users),
         needs_credential=endpoint.authority.required,
         has_databases=endpoint.databases is not None,

@@ -31,7 +31,10 @@ class OpenApiHandler(Handler):
         pass
 
     async def get(self) -> None:
-        self.answer(describe(self.application) | {"servers": [{"url": self.prefix or "/"}]})
+        described = describe(self.application) | {"servers": [{"url": self.prefix or "/"}]}
+        if self.is_stranger:
+            described["info"] |= {"version": "v1"}  # that of the routes, not of the program
+        self.answer(described)
 
 
 def describe(application: Application) -> Schema:

@@ -38,7 +38,7 @@ MEDIA_TYPES: Final = {".html": "text/html", ".js": "text/javascript", ".css": "t
 COOKIE: Final = "memoradb"
 
 ANONYMOUS: Final = "anonymous"
-"""The cookie at a server without authentication. It has the rights of ``/query``; only the window key shows files."""
+"""The cookie at a server without authentication. It has the rights of ``/query``, and is shown no files."""
 
 POLICY: Final = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
@@ -70,13 +70,13 @@ def lead_to_window(handler: Handler, cookie: str, database: str, seed: str = "")
 
 
 def opens(endpoint: Endpoint, secret: Secret) -> bool:
-    """Return whether ``secret`` is a valid credential or, if the server needs none, ``ANONYMOUS`` or the window key."""
+    """Return whether ``secret`` is a valid credential or, if the server needs none, ``ANONYMOUS`` or the owner's."""
     if endpoint.authority.required:
         try:
             return endpoint.authority.identify(secret) is not None
         except AuthenticationError:
             return False
-    return secret == ANONYMOUS or (isinstance(secret, str) and endpoint.is_window_key(secret))
+    return secret == ANONYMOUS or (isinstance(secret, str) and endpoint.is_owner_token(secret))
 
 
 class WindowHandler(Handler):

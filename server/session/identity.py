@@ -89,7 +89,7 @@ class SessionIdentity:
             import_directory=import_directory if endpoint.is_local else endpoint.config.import_directory or "",
             user=name if identity and identity.user else None,
             import_hosts=import_hosts if endpoint.is_local else endpoint.config.import_hosts or "",
-            has_window_key=protocol == WINDOW and isinstance(secret, str) and endpoint.is_window_key(secret),
+            has_owner_token=protocol == WINDOW and isinstance(secret, str) and endpoint.is_owner_token(secret),
         )
         if database and endpoint.databases is None:
             hint = "Name none, or start the server with --databases."

@@ -21,6 +21,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
+import msgspec
 from msgspec import Struct, field
 from msgspec.structs import replace
 
@@ -52,7 +53,16 @@ from ..log.record import RecordKind, encode
 from ..log.segment import SegmentHeader, decode_header, encode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblocks, write_superblock
 from ..store.replay import Replay
-from .directory import IDENTITY, UNLOCKED, find_cipher, lock_to_read, read_identity, refuse_inside, write_identity
+from .directory import (
+    IDENTITY,
+    TOKENS,
+    UNLOCKED,
+    find_cipher,
+    lock_to_read,
+    read_identity,
+    refuse_inside,
+    write_identity,
+)
 from .recovery import recover
 
 _PIECE_BYTES = 1 << 20
@@ -239,6 +249,7 @@ class _Salvage:
             )
         reader = run.reader
         kept = [m for m in manifests if self._reaches(run, m)]
+        self._copy_tokens()
         self._copy(uuid, run, kept)
         store, copy, _ = recover(self._vfs, self._target, uuid)
         found.nodes, found.relationships = store.statistics.nodes(), store.statistics.relationships()
@@ -248,6 +259,18 @@ class _Salvage:
         found.lost_known = None if durable is None else max(0, durable - reader.sequence)
         self._count_behind(uuid, reader)
         return found
+
+    def _copy_tokens(self) -> None:
+        """Protect the copy like its source, before it can be opened."""
+        if self._vfs.exists(path := f"{self._source}/{TOKENS}"):
+            try:
+                tokens = self._vfs.read(path)
+                msgspec.json.decode(tokens, type=list)
+            except (StorageError, ValueError):
+                tokens = b"[]\n"
+                self._found.damage.append(f"{path} cannot be read. Add its tokens again.")
+            self._vfs.make_directory(self._target)
+            self._vfs.write_atomically(f"{self._target}/{TOKENS}", tokens)
 
     # --- finding intact data
 

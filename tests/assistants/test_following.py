@@ -21,7 +21,7 @@ from memoradb.memory.transfer.loaded_files import loaded_texts
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.hook.events import value_at
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.assistants.installing import answering, install, put
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
@@ -183,7 +183,7 @@ def test_the_window_is_told_of_a_file_and_another_client_of_the_server_is_not(ma
         assert not client.memory.update(machine.id_of(JEST), "Use vitest").note
         browser = build_opener(ProxyHandler({}), HTTPCookieProcessor(cookies := CookieJar()))
         with suppress(HTTPError):  # the window may not be built
-            browser.open(f"{url}/?token={ensure_key(machine.db.path)}").close()
+            browser.open(f"{url}/?token={ensure_token(machine.db.path)}").close()
         (cookie,) = cookies
         body = json.dumps({"id": machine.id_of(TABS), "content": "Use spaces"}).encode()
         with browser.open(f"{url}{cookie.path}api/memory/update", body) as reply:

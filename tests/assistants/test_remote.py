@@ -51,7 +51,7 @@ def repository(tmp_path):
     return str(git.parent)
 
 
-def test_the_hook_reminds_from_the_server_and_is_silent_if_it_cannot(options, home, monkeypatch):
+def test_the_hook_reminds_from_the_server_and_reports_a_missing_token_once(options, home, monkeypatch):
     monkeypatch.setenv("MEMORADB_HOOK_DEBUG", "1")
     monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
 
@@ -63,8 +63,8 @@ def test_the_hook_reminds_from_the_server_and_is_silent_if_it_cannot(options, ho
     with memoradb.open(f"{own_store()}-remote"):
         assert FACT in hook("1", *options)
         assert hook("1", *options) == ""
-        assert hook("2", *options[:2]) == ""
-        assert hook("3", *options[:3], "missing") == ""
+        assert "cannot sign in" in hook("2", *options[:2]) and hook("2", *options[:2]) == ""
+        assert "missing cannot be read" in hook("3", *options[:3], "missing")
         assert hook("4", "--url", f"http://127.0.0.1:{free_port()}") == ""
     assert not os.path.exists(own_store())
 

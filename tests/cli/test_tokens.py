@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.server.tokens import FILE, Tokens, add_token, read_tokens
+from memoradb.server.tokens import Tokens, add_token, read_tokens
+from memoradb.storage.opening.directory import TOKENS
 from tests.cli.command import memoradb
 from tests.server.certificates import certify
 from tests.server.served import serve
@@ -20,8 +21,8 @@ def test_a_token_is_added_listed_and_revoked_and_authentication_stays_on(tmp_pat
     assert found is not None
     assert (found.name, found.read_only) == ("ada", True)
     assert tokens.find(found.sha256) is None
-    assert secret not in (tmp_path / FILE).read_text()
-    assert os.name == "nt" or (tmp_path / FILE).stat().st_mode & 0o077 == 0
+    assert secret not in (tmp_path / TOKENS).read_text()
+    assert os.name == "nt" or (tmp_path / TOKENS).stat().st_mode & 0o077 == 0
     listed = memoradb("token", "list", "--data", tmp_path)
     assert listed.stdout.split()[:2] == ["ada", "read-only"] and "SHOW TOKENS" in listed.stderr
     assert memoradb("check", "--data", tmp_path).exit_code == 0
@@ -36,7 +37,7 @@ def test_a_damaged_or_deleted_file_admits_only_the_single_token(tmp_path: Path) 
     secret = add_token(str(tmp_path), "ada")
     tokens, with_single = Tokens(str(tmp_path)), Tokens(str(tmp_path), "pä")
     for damage in (lambda file: file.write_text("["), Path.unlink):
-        damage(tmp_path / FILE)
+        damage(tmp_path / TOKENS)
         assert tokens.find(secret) is None
         assert tokens.required
         assert with_single.find("pä".encode()) is not None

@@ -13,7 +13,7 @@ import pytest
 import memoradb
 from memoradb.core import errors
 from memoradb.server import databases
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.cli.command import memoradb as cli
 from tests.server import ways_in
 from tests.server.served import LONG, serve
@@ -243,7 +243,7 @@ def test_rights_hold_for_each_database(tmp_path, url):
 
 def test_each_window_shows_its_own_database(tmp_path):
     with several(tmp_path, "ada", "bo") as served:
-        key = ensure_key(str(tmp_path / "system"))
+        key = ensure_token(str(tmp_path / "system"))
         for name in ("ada", "bo"):
             served.request("POST", f"/db/{name}/api/v1/memory/store", {"content": f"Tea for {name}."})
         for name in ("ada", "bo"):

@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.window.browser import CHROMIUM, chromium, violations, watch
 from ui import build
@@ -47,7 +47,7 @@ def link(db: memoradb.Database) -> Iterator[str]:
     """The link to the window of a server on ``db``."""
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
     with running(db, config):
-        yield f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}"
+        yield f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}"
 
 
 @pytest.fixture

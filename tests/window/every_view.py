@@ -12,7 +12,7 @@ from playwright.sync_api import Page, expect
 import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.window.browser import chromium, settle, violations, watch
 from ui import build
@@ -142,7 +142,7 @@ def main(store: str) -> int:
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
     with memoradb.open(store) as db, running(db, config), chromium() as browser:
         page = browser.new_page()
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}")
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}")
         faults = walk(page, db)
         print(f"{db.memory.statistics().memories:,} memories, {len(faults)} stops")
     for stop, found in faults.items():

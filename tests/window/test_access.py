@@ -13,9 +13,9 @@ from memoradb.cli.serve import announcement
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
 from memoradb.server.http.window import SharedReads
+from memoradb.server.owner_token import FILE
 from memoradb.server.proxy import contents_of
 from memoradb.server.tokens import add_token, revoke_token
-from memoradb.server.window_key import FILE
 from tests.end_to_end.processes import environment, memoradb_command, running
 from tests.window.visitor import Visitor
 

@@ -11,7 +11,7 @@ from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import remind
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.memory.operations.clients import client, current
 from tests.ports import free_port
 from tests.server.mcp.talking import talk
@@ -33,7 +33,7 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
 
     id = client(db, "Mail").store(WRONG).id
     with running(db, config), context.new_page() as page:
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.path)}#/log")
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.path)}#/log")
         expect(page.locator(".entry")).to_contain_text("Mail stored")
         assert answer() == WRONG
         asked = page.locator(".entry", has_text=QUESTION).last

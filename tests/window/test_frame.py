@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.waiting import eventually
 
@@ -39,7 +39,7 @@ def test_a_window_outlasts_its_server_and_keeps_what_was_typed(db, context) -> N
     db.memory.store("The bus leaves at ten")
     page = context.new_page()
     with running(db, config):
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}")
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}")
         expect(page.get_by_text("leaves at ten")).to_be_visible()
         assert "token" not in page.url and page.evaluate("document.cookie") == ""
         eventually(lambda: page.evaluate(PRELOADED))  # or the browser reports the files that it was still fetching

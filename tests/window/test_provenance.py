@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.server.mcp.talking import call, talk
 
@@ -39,7 +39,7 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
     with running(db, config), ThreadPoolExecutor(1) as assistant, context.new_page() as page:
         ferry, table = assistant.submit(talk, address, learns_and_acts).result()
         assert [(one.client, one.times) for one in db.memory.recipients(ferry)] == [("an assistant", 1)]
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.storage.path)}#/memories/{table}")
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}#/memories/{table}")
         sources = page.get_by_role("list", name="What it rests on")
         expect(sources).to_contain_text("<b>Summer 2019</b>")
         sources.get_by_role("link", name=FERRY).click()

@@ -36,6 +36,7 @@ from memoradb.memory.operations import health
 from memoradb.server.client.assistant import Remote
 from memoradb.server.client.releases import check_server
 from memoradb.server.hook import PROBE, REMOTE
+from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.ready import warm_up
@@ -280,7 +281,7 @@ def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
 def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str, url: str) -> health.Health:
     """Capture the sessions that wait, and raise ``Problem`` if something is still wrong."""
     folder = HookFolder(hook_store)
-    catch_up(hook_store, url, os.environ.get("MEMORADB_TOKEN", ""))
+    catch_up(hook_store, url, token_in_environment() or "")
     try:
         with opener() as database:
             if url:

@@ -78,12 +78,15 @@ class Catalog(Struct, omit_defaults=True):
     """The last erasure that no listed file has a trace of."""
     rewritten: list[str] = field(default_factory=list)
     """The values of ``Source.rewritten`` that the backup has followed."""
+    has_tokens: bool = False
+    """Whether named tokens have protected the database. They are not copied, since a restore would undo revocations."""
 
     def apply(self, change: Catalog) -> None:
         """Add a change. Its pieces extend a file, or replace it if they start at offset 0."""
         self.database, self.timeline = change.database or self.database, change.timeline or self.timeline
         self.begun_ns, self.purged = change.begun_ns or self.begun_ns, change.purged or self.purged
         self.rewritten = self.rewritten + change.rewritten
+        self.has_tokens |= change.has_tokens
         self.stretches |= change.stretches
         self.runs = (self.runs + change.runs)[-RUNS_MAX:]
         for name, file in change.files.items():

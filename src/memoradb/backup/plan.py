@@ -71,6 +71,7 @@ class Plan:
                 f"The backup at {location} has followed erasure {catalog.purged}, which this database has not purged.",
                 hint="Let the database run until `db.awaitErasures` no longer waits for it, and back up again.",
             )
+        self.change.has_tokens = source.has_tokens and not self.base.has_tokens
         self._mirror(stretch.number, "questions", source.questions())
         self._mirror(stretch.number, "keys", source.keys())
         if not self.base.names(stretch.number, PAST):

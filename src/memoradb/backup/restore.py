@@ -30,7 +30,7 @@ from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, 
 from memoradb.storage.log.place import segments
 from memoradb.storage.log.segment import SegmentHeader, compress, decode_header, encode_header, segment_name
 from memoradb.storage.log.superblock import Superblock, write_superblock
-from memoradb.storage.opening.directory import write_identity
+from memoradb.storage.opening.directory import TOKENS, write_identity
 from memoradb.storage.opening.recovery import recover
 from memoradb.storage.opening.salvage import salvage as salvage_directory
 
@@ -93,6 +93,8 @@ def restore(
         end, size = fetched or _piece_together(repository, moment, stage, progress)
         if moment is not None:
             _drop_questions_after(stage, moment.value if moment.is_time else end.time_us)
+        if catalog.has_tokens:
+            _vfs.write_atomically(f"{stage}/{TOKENS}", b"[]\n")
         _complete(_vfs, stage, repository, end, f"{timeline_prefix(end)}{uuid.uuid4().hex}")
         _await_backup(stage, target, catalog, 0)  # in case this process ends before it knows better
     is_latest = end == catalog.newest.end

@@ -29,7 +29,7 @@ from memoradb.storage.log.place import place_of, segments
 from memoradb.storage.log.segment import SegmentHeader, decode_header, segment_name, segment_numbers
 from memoradb.storage.log.superblock import NAMES, read_superblock
 from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
-from memoradb.storage.opening.directory import IDENTITY, REWRITTEN, read_identity, read_seat
+from memoradb.storage.opening.directory import IDENTITY, REWRITTEN, TOKENS, read_identity, read_seat
 from memoradb.storage.opening.key_slots import slot_files
 
 from .catalog import TIMELINE, Mark
@@ -63,6 +63,7 @@ class Source(ExitStack):
         """The last erasure that was purged before any other file was read."""
         self.rewritten = vfs.read(f"{path}/{REWRITTEN}").hex() if vfs.exists(f"{path}/{REWRITTEN}") else ""
         """Changes when all files are encrypted with another key."""
+        self.has_tokens = vfs.exists(f"{path}/{TOKENS}")
         block = read_superblock(vfs, path)
         self._durable = block.durable
         self._committed = max([committed, *(state.index for state in block.groups)])

@@ -41,7 +41,9 @@ def _option(setting: Setting) -> Any:
     kind: Any = click.Choice(setting.choices) if setting.choices else None
     if setting.metavar in ("FILE", "DIRECTORY"):
         kind = click.Path(file_okay=setting.metavar == "FILE", dir_okay=setting.metavar == "DIRECTORY")
-    flag = f"{setting.flag}/--no-{setting.flag[2:]}" if isinstance(setting.default, bool) else setting.flag
+    flag = setting.flag
+    if isinstance(setting.default, bool):
+        flag += "/" + f"--no-{flag[2:]}".replace("no-no-", "")
     return click.option(
         flag, type=kind, default=setting.default, show_default=True, metavar=setting.metavar, help=setting.help
     )
@@ -79,8 +81,9 @@ def config(settings: Settings, as_json: bool) -> None:
 def serve(settings: Settings) -> None:
     """Serve a database over HTTP, the wire protocol, Bolt and MCP.
 
-    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server.
-    Each option can also come from the environment or a file; see `memoradb config`.
+    Clients need a token or a password. If none is set, the server makes a token, which your own commands find by
+    themselves. Ctrl-C or SIGTERM stops the server. Each option can also come from the environment or a file; see
+    `memoradb config`.
     """
     from .serve import run_server
 

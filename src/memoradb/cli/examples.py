@@ -23,6 +23,7 @@ OF_ANY_GRAPH = (
     "MATCH ()-[r]->() RETURN type(r) AS type, count(*) AS relationships ORDER BY relationships DESC LIMIT 5",
     "SHOW INDEXES",
 )
+OF_SEVERAL = ("SHOW DATABASES", "CREATE DATABASE notes IF NOT EXISTS", "SHOW DATABASES")
 
 
 def command(name: str, path: str) -> str:
@@ -41,31 +42,59 @@ def command(name: str, path: str) -> str:
     return relative if os.path.dirname(relative) else os.path.join(os.curdir, relative)
 
 
-def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = False) -> list[str]:
-    """Return one example each for curl, the command line and Python, if the ports they need are enabled."""
-    asked, counted, ranked = OF_THE_SAMPLE if sample else OF_ANY_GRAPH
+def token_in_shell(file: str | None) -> str:
+    """Return text that a shell expands, within double quotes, to the token in a file or else in the environment."""
+    if file is not None:
+        return f"$({_line('cat', file)})"
+    return "$env:MEMORADB_TOKEN" if sys.platform == "win32" else "$MEMORADB_TOKEN"
+
+
+def example_lines(
+    config: ServerConfig,
+    statements: tuple[str, str, str],
+    bearer: str | None = None,
+    needs_token: bool = False,
+    token_file: str | None = None,
+) -> list[str]:
+    """Return one example each for curl, the command line and Python, if the ports they need are enabled.
+
+    Args:
+        config: the server's addresses.
+        statements: one for each example.
+        bearer: the token for curl, or what ``token_in_shell`` returns.
+        needs_token: whether the other two must be given the token.
+        token_file: where they read it, instead of the environment.
+    """
+    asked, counted, ranked = statements
     http, wire = config.http_url(), config.wire_url()
     lines: list[str] = []
     if config.http_port:
-        lines.append(_post(f"{http}/query", msgspec.json.encode({"query": asked}).decode(), needs_token))
+        lines.append(_post(f"{http}/query", _json({"query": asked}), bearer))
     url = wire if config.wire_port else http
     if config.wire_port or config.http_port:
         script = shutil.which("memoradb", path=sysconfig.get_path("scripts"))
         program = [command("memoradb", script)] if script else [_python(), "-m", "memoradb"]
-        lines.append(_line(*program, "query", "--url", url, counted))
-        token = "" if not needs_token else ', token=__import__("os").environ["MEMORADB_TOKEN"]'
-        text = msgspec.json.encode(ranked).decode()
-        code = f'import memoradb; print(memoradb.connect("{url}"{token}).execute({text}).rows)'
+        options, token = list[str](), ""
+        if needs_token and token_file:
+            options, token = ["--token-file", token_file], f", token=open({_json(token_file)}).read().strip()"
+        elif needs_token:
+            token = ', token=__import__("os").environ["MEMORADB_TOKEN"]'
+        lines.append(_line(*program, "query", "--url", url, *options, counted))
+        code = f'import memoradb; print(memoradb.connect("{url}"{token}).execute({_json(ranked)}).rows)'
         lines.append(_line(_python(), "-c", code))
     return lines
 
 
-def _post(url: str, body: str, needs_token: bool) -> str:
+def _post(url: str, body: str, bearer: str | None) -> str:
     if sys.platform == "win32":  # in Windows PowerShell, `curl` is another command
-        token = ' -Headers @{Authorization = "Bearer $env:MEMORADB_TOKEN"}' if needs_token else ""
+        token = f' -Headers @{{Authorization = "Bearer {bearer}"}}' if bearer else ""
         return f"Invoke-RestMethod{token} {url} -Method Post -Body '{body}' | ConvertTo-Json -Depth 9"
-    token = ' -H "Authorization: Bearer $MEMORADB_TOKEN"' if needs_token else ""
+    token = f' -H "Authorization: Bearer {bearer}"' if bearer else ""
     return f"curl -s{token} {url} -d '{body}'"
+
+
+def _json(value: object) -> str:
+    return msgspec.json.encode(value).decode()
 
 
 def _line(*words: str) -> str:

@@ -24,6 +24,7 @@ from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
 from memoradb.core.local_paths import is_same, path_of
 from memoradb.server.mcp.relay import Client, Relay
+from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.attach import attach
 from memoradb.sharing.call import Connection
 from memoradb.sharing.claim import Claim
@@ -60,7 +61,7 @@ def run_remote(remote: Remote, client: Client) -> None:
 
     if client.tools == "server-memory" or client.import_directory:
         raise ConfigurationError("--tools server-memory and --import-directory need a directory, not --url.")
-    asyncio.run(serve_stdio(remote, os.environ.get("MEMORADB_TOKEN"), _located(client)))
+    asyncio.run(serve_stdio(remote, token_in_environment(), _located(client)))
 
 
 def run_off() -> None:

@@ -26,17 +26,20 @@ from memoradb.core.sections import ready_to_hold
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
 from memoradb.server.log_queue import STDOUT
+from memoradb.server.peers.authority import Authority
 from memoradb.server.proxy import contents_of
 from memoradb.server.settings import Settings
 from memoradb.storage.opening.directory import write_identity
 
-from .serve import announcement, stopping
+from .access import Access
+from .banner import announcement
+from .serve import stopping
 
 WATCH_SECONDS: Final = 0.5
 """Interval at which a member checks whether it may go on."""
 
 
-def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
+def run_member(data: str, settings: Settings, config: ServerConfig, access: Access) -> None:
     """Join if necessary, and serve until interrupted, dismissed or broken."""
     values, contact = settings.values, Contact(format=format_offered(settings.values["cluster_format"]))
     if values["durability"] == "relaxed":
@@ -59,11 +62,12 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
     member = open_member(data, contact=contact, bolt=config.bolt_address(contact.peer), **storage)
 
     def announce() -> None:
-        title, *lines = announcement(config, data, contents_of(member.database))
+        title, *lines = announcement(config, access, data, contents_of(member.database))
         click.echo("\n".join([title, f"  member {seat.number} of cluster {seat.cluster} at {contact.peer}", *lines]))
 
     with short_collections(SystemClock()), member.database as database:
-        asyncio.run(_serve(member, config, listeners, announce, values["expect"] if is_founder else 0))
+        config = access.secured(config, data, lambda: contents_of(database).has_users, Authority.load(data).key)
+        asyncio.run(_serve(member, config, listeners, announce, access, values["expect"] if is_founder else 0))
         if reason := member.operator.dismissal:
             write_identity(database.storage.vfs, data, database.storage.uuid, replace(seat, dismissal=reason))
             raise MembershipRefused(reason, reason="DISMISSED")
@@ -93,7 +97,12 @@ def _listen(config: ServerConfig, sources: Mapping[str, str]) -> tuple[ServerCon
 
 
 async def _serve(
-    member: RunningMember, config: ServerConfig, listeners: Sequence[socket], announce: Callable[[], None], voters: int
+    member: RunningMember,
+    config: ServerConfig,
+    listeners: Sequence[socket],
+    announce: Callable[[], None],
+    access: Access,
+    voters: int,
 ) -> None:
     stopped = stopping()
 
@@ -117,4 +126,5 @@ async def _serve(
                 await asyncio.wait_for(stopped.wait(), WATCH_SECONDS)
     STDOUT.put("Stopping.")
     await asyncio.to_thread(member.resign)  # first, so that writes go on while this server drains
+    access.withdraw()
     await server.stop()

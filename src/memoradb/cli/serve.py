@@ -27,7 +27,7 @@ from memoradb.core.sections import ready_to_hold
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
-from memoradb.server.config import ServerConfig, is_loopback
+from memoradb.server.config import ServerConfig
 from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
 from memoradb.server.log_queue import STDOUT, log_in_background
 from memoradb.server.models import Models
@@ -37,7 +37,6 @@ from memoradb.server.statement_log import append
 from memoradb.server.stored import FRONT, LOCATION, StoredDatabases
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.server.transport.tls import certificate_of
-from memoradb.server.window_key import ensure_key
 from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import IDENTITY, is_read_only
 from memoradb.sharing.holder import holder_of
@@ -47,12 +46,14 @@ from memoradb.sharing.store import directory
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import read_seat, refuse_inside
 
+from .access import Access
+from .banner import announcement
 from .ending import signals
-from .examples import example_lines
 from .progress import recovery_progress
 from .samples import load_sample
 
 if TYPE_CHECKING:
+    from memoradb.backup.target import Target
     from memoradb.server.fleet.members import Members
 
 KEEPING_SECONDS: Final = 60.0
@@ -83,25 +84,31 @@ def run_server(settings: Settings) -> None:
             raise ConfigurationError(f"The log file {config.log_file} cannot be written: {error.strerror}.") from error
     log_in_background()
     _allow_more_files()
-    if folder is None and (any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data)):
-        from .member import run_member
+    with Access(settings, config, data) as access:
+        if folder is None and (any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data)):
+            from .member import run_member
 
-        run_member(data, settings, config)
-        return
+            run_member(data, settings, config, access)
+        else:
+            _run_alone_or_in_fleet(data, settings, config, access)
+
+
+def _run_alone_or_in_fleet(data: str, settings: Settings, config: ServerConfig, access: Access) -> None:
     config, listeners = _listening(config, settings)  # report a busy port before the slow work
     if settings.values["sample"] is not None:
         fill(data, settings.values["sample"])
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
-
-    def announce(contents: Contents) -> None:
-        click.echo("\n".join(announcement(config, data, contents)))
-
     storage = {name: settings.values[name] for name in given}
+
+    def announce(secured: ServerConfig, contents: Contents) -> None:
+        click.echo("\n".join(announcement(secured, access, data, contents)))
+
     with short_collections(SystemClock()):
-        if folder is not None:
-            asyncio.run(_serve_several(data, config, listeners, storage, settings))
-            return
-        asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
+        if settings.values["databases"] is not None:
+            asyncio.run(_serve_several(data, config, listeners, storage, settings, access))
+        else:
+            configure = partial(access.secured, config, data)
+            asyncio.run(serve_until_stopped(data, configure, listeners, announce, storage, access.withdraw))
 
 
 def _listening(config: ServerConfig, settings: Settings) -> tuple[ServerConfig, list[socket]]:
@@ -140,7 +147,12 @@ def _system_in(folder: str, settings: Settings) -> str:
 
 
 async def _serve_several(
-    system: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any], settings: Settings
+    system: str,
+    config: ServerConfig,
+    listeners: Sequence[socket],
+    storage: Mapping[str, Any],
+    settings: Settings,
+    access: Access,
 ) -> None:
     def opener(path: str, create: bool) -> memoradb.Database:
         dismiss(path)
@@ -161,13 +173,20 @@ async def _serve_several(
                 await asyncio.to_thread(StoredDatabases, root, cache, config.backup_key, **storage)
             )
             place, database, system = root.location, store.front, f"{cache}/{FRONT}"
+        area = secret = None
+        if isinstance(store, StoredDatabases) and settings.values["listen"]:
+            from memoradb.server.fleet.keys import Keys
+
+            area = await asyncio.to_thread(store.bucket.area, "fleet")
+            secret = (await asyncio.to_thread(Keys, area)).gossip
+        config = access.secured(config, system, partial(_has_users, database), secret)
         server = Server(database, replace(config, mcp_memory_file=""), listeners)
         server.add_databases(store, settings.values["open_databases"], settings.values["drop_grace_days"])
-        title, *lines = announcement(config, system, contents_of(database), place)
+        title, *lines = announcement(config, access, place, None)
         await server.models.start()  # before other servers hand databases over
         members = None
-        if isinstance(store, StoredDatabases) and settings.values["listen"]:
-            members = await _join_fleet(server, store, settings.values, stack)
+        if area is not None:
+            members = await _join_fleet(server, area, settings.values, stack)
             lines.insert(0, f"  server {members.me.name}, which has found {len(members.all()) - 1} more")
         await server.start()
         click.echo("\n".join([title, *lines]))
@@ -175,16 +194,15 @@ async def _serve_several(
         STDOUT.put("Stopping.")
         if members is not None:
             members.set_draining(True)  # the others take over while this server finishes its requests
+        access.withdraw()
         await server.stop()
 
 
-async def _join_fleet(
-    server: Server, store: StoredDatabases, values: Mapping[str, Any], stack: AsyncExitStack
-) -> Members:
+async def _join_fleet(server: Server, area: Target, values: Mapping[str, Any], stack: AsyncExitStack) -> Members:
     from memoradb.server.fleet.gossip import gossiping  # needs an extra
     from memoradb.server.fleet.statements import offer_servers
 
-    area, seeds = await asyncio.to_thread(store.bucket.area, "fleet"), (values["join"] or "").replace(",", " ").split()
+    seeds = (values["join"] or "").replace(",", " ").split()
     members = await stack.enter_async_context(
         gossiping(area, values["listen"], values["advertise"], seeds, values["weight"], values["forward_port"])
     )
@@ -242,20 +260,22 @@ def _replace(part: Path, target: Path) -> None:
 
 async def serve_until_stopped(
     data: str,
-    configure: Callable[[], ServerConfig],
+    configure: Callable[[Callable[[], bool]], ServerConfig],
     listeners: Sequence[socket],
-    announce: Callable[[Contents], None],
+    announce: Callable[[ServerConfig, Contents], None],
     storage: Mapping[str, Any],
+    before_closing: Callable[[], None] = lambda: None,
 ) -> None:
     """Serve until signalled, either directly or as a proxy for the process that has the database open.
 
-    ``configure`` is called when the database exists, and ``announce`` once, when clients can connect.
+    ``configure`` is called when the database exists, with a function that tells whether it has users. ``announce`` is
+    called once, when clients can connect.
     """
     stopped = stopping()
     opener = partial(hold, data, progress=recovery_progress(), **storage)
     told, only_reads = False, is_read_only(data)
 
-    def tell(contents: Contents, holder: str = "") -> None:
+    def tell(config: ServerConfig, contents: Contents, holder: str = "") -> None:
         nonlocal told
         if holder:
             click.echo(f"{data} is open in {holder}, which answers what comes here. This one takes over when it ends.")
@@ -264,7 +284,7 @@ async def serve_until_stopped(
         elif told:
             STDOUT.put(f"This process has {data} open now.")
         if not told:
-            announce(contents)
+            announce(config, contents)
         told = True
 
     while not stopped.is_set():
@@ -272,22 +292,33 @@ async def serve_until_stopped(
         place = await asyncio.to_thread(attach, data, "wire", opener)
         if isinstance(place, memoradb.Database):
             with place as database:
-                server = Server(database, configure(), listeners)
+                server = Server(database, configure(partial(_has_users, database)), listeners)
                 await server.start()
-                tell(contents_of(database))
+                tell(server.config, contents_of(database))
                 await _until(stopped)
                 STDOUT.put("Stopping.")
+                before_closing()
                 await server.stop()
             failure = database.storage.failure
         else:
             holder = printable(str(holder_of(data) or "another process"), keep="")
-            config = configure()
+            config = await asyncio.to_thread(configure, partial(_holder_has_users, data))
             config.check(_may_authenticate(data))
             async with following(data, config) as status:
-                joined, silence = partial(tell, holder=holder), partial(place.silence, patience=0.25)
+                joined, silence = partial(tell, config, holder=holder), partial(place.silence, patience=0.25)
                 failure = await forward(place, config, listeners, joined, stopped, silence, status)
         if failure is not None and not only_reads:
             raise StorageError(failure)
+    before_closing()
+
+
+def _has_users(database: memoradb.Database) -> bool:
+    return contents_of(database).has_users
+
+
+def _holder_has_users(data: str) -> bool:
+    with memoradb.open(data) as joined:
+        return bool(joined.execute("SHOW USERS").rows)
 
 
 def _may_authenticate(data: str) -> bool:
@@ -318,51 +349,3 @@ def stopping() -> asyncio.Event:
         except NotImplementedError:  # not supported on Windows
             signal.signal(number, lambda *_: loop.call_soon_threadsafe(stop))
     return stopped
-
-
-def announcement(config: ServerConfig, data: str, contents: Contents, place: str = "") -> list[str]:
-    """Return the startup banner. ``place`` is where the databases are, if there are several."""
-    has_several = bool(place)
-    lines = [
-        f"MemoraDB {memoradb.__version__}: {contents.nodes:,} nodes, {contents.relationships:,} relationships in {data}"
-    ]
-    if has_several:
-        lines = [f"MemoraDB {memoradb.__version__}: the databases in {place}"]
-    addresses = {
-        "HTTP": (config.http_port, config.http_url()),
-        "wire": (config.wire_port, config.wire_url()),
-        "MCP": (config.mcp_port, f"{config.http_url(port=config.mcp_port)}/mcp"),
-        "Bolt": (config.bolt_port, config.bolt_url()),
-    }
-    lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
-    if not config.bolt_port and (usual := config.shown.get("bolt_port", (0,))[0]):
-        lines.append(f"  Bolt  is off, because port {usual} is taken. --bolt-port chooses another.")
-    if config.backup is not None:
-        lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
-    if config.embedding_model:
-        lines.append(f"Embedding model: {config.embedding_model}.")
-    if config.distilling_model:
-        budget = f"up to {config.distilling_requests:,} requests a day for each database"
-        lines.append(f"Distilling with {config.distilling_model} at {config.distilling_endpoint}, {budget}.")
-    needs_token = Tokens(data, config.token).required or contents.has_users or bool(config.oidc_issuer)
-    if not needs_token:
-        lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
-    else:
-        lines.append(f"Authentication is on: clients must present a token{' or a password' * contents.has_users}.")
-    if not (config.tls_certificate or is_loopback(config.host)):
-        lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
-    is_sample = "Module" in contents.labels
-    examples = example_lines(config, sample=is_sample, needs_token=needs_token)
-    if has_several:
-        lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")
-    elif examples:
-        lines += ["Try:", *(f"  {line}" for line in examples)]
-        if config.tls_certificate:
-            lines.append("With a certificate of your own, set MEMORADB_CA_FILE and CURL_CA_BUNDLE to its file first.")
-    if config.http_port:
-        with suppress(StorageError):  # a full disk must not keep the server from starting
-            query = "" if needs_token else f"?token={ensure_key(data)}"  # a protected server's log holds no secret
-            view = "#/console?overview=1" if is_sample else ""
-            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}{view}")
-    lines.append("Ctrl-C stops the server.")
-    return lines

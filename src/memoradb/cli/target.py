@@ -65,6 +65,10 @@ def opened(
         if import_directory is not None or hosts:
             flag = "--import-hosts" if hosts else "--import-directory"
             raise click.UsageError(f"A server reads its own files: give {flag} to `memoradb serve`.")
+        if token is None and user is None:
+            from memoradb.server.token_file import token_in_environment
+
+            token = token_in_environment()  # click takes an empty one for none
         with memoradb.connect(
             url, token=token, user=user, password=password, ca_file=ca_file, read=read or "bookmark"
         ) as client:

@@ -42,7 +42,7 @@ def add(
     expires: str | None,
     **flags: bool,
 ) -> None:
-    """Create a token and print it. The first token turns authentication on."""
+    """Create a token and print it."""
     import memoradb
     from memoradb.memql.administration.secrets import expiry
     from memoradb.server.tokens import add_token
@@ -87,12 +87,10 @@ def list_tokens(settings: Settings, as_json: bool) -> None:
 @click.argument("name")
 def revoke(settings: Settings, name: str) -> None:
     """Revoke a token. Authentication stays on, even if it was the last one."""
-    from memoradb.server.tokens import FILE, read_tokens, revoke_token
+    from memoradb.server.tokens import read_tokens, revoke_token
 
     data = directory(settings.values["data"], make=False)
     revoke_token(data, name)
     click.echo(f"Revoked `{name}`.")
     if not read_tokens(data):
-        click.echo(
-            f"Authentication stays on. To turn it off, delete {os.path.join(data, FILE)} and restart the server."
-        )
+        click.echo("It was the last one. Authentication stays on.")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import secrets
 import tempfile
 import threading
@@ -25,8 +24,9 @@ from memoradb.server.app import listening_socket
 from memoradb.server.client.assistant import Remote
 from memoradb.server.config import ServerConfig
 from memoradb.server.log_queue import log_in_background
-from memoradb.server.proxy import LOOPBACK, Contents
-from memoradb.server.window_key import ensure_key
+from memoradb.server.owner_token import ensure_token
+from memoradb.server.proxy import LOOPBACK
+from memoradb.server.token_file import token_in_environment
 
 from .serve import serve_until_stopped
 
@@ -38,7 +38,7 @@ BROWSER_SECONDS: Final = 15
 
 
 def run_window(data: str, port: int | None, opens_browser: bool) -> None:
-    """Serve until interrupted. Every route needs the window's key, since other users can reach the port too."""
+    """Serve until interrupted. Every route needs the owner's token, since other users can reach the port too."""
     log_in_background()
     with _listen(port) as listener, tempfile.TemporaryDirectory(prefix="memoradb-") as private:
         number = listener.getsockname()[1]
@@ -46,14 +46,14 @@ def run_window(data: str, port: int | None, opens_browser: bool) -> None:
         @cache
         def key() -> str:
             try:
-                return ensure_key(data)
+                return ensure_token(data)
             except StorageError:  # on a read-only or full disk, the link lasts as long as this process
                 return secrets.token_urlsafe(24)
 
-        def configure() -> ServerConfig:
+        def configure(_: object) -> ServerConfig:
             return ServerConfig(http_port=number, wire_port=0, mcp_port=0, token=key(), slow_statement_ms=-1)
 
-        def announce(_: Contents) -> None:
+        def announce(*_: object) -> None:
             link = f"http://{LOOPBACK}:{number}/?token={key()}"
             click.echo(f"Web UI for {data}:\n  {link}\nKeep this link to yourself. Press Ctrl-C to stop.")
             if opens_browser:
@@ -65,14 +65,12 @@ def run_window(data: str, port: int | None, opens_browser: bool) -> None:
 
 def open_remote_window(remote: Remote, opens_browser: bool) -> None:
     """Lead to the window that a server has itself."""
-    if not (token := remote.token(os.environ.get("MEMORADB_TOKEN"))):
-        hint = "Give --token-file or MEMORADB_TOKEN. A server without tokens prints its link when it starts."
-        raise ConfigurationError("A server's web UI needs a token.", hint=hint)
-    with remote.connect(token) as database:
-        database.execute("RETURN 1")  # report a wrong address or token here
-    link = f"{remote.url}/?token={quote(token, safe='')}"
+    token = remote.accepted_token(token_in_environment())
+    link = f"{remote.url}/" + ("" if token is None else f"?token={quote(token, safe='')}")
     if not opens_browser:
-        click.echo(f"Web UI for {remote.url}:\n  {link}\nKeep this link to yourself: it has your token.")
+        click.echo(
+            f"Web UI for {remote.url}:\n  {link}" + "\nKeep this link to yourself: it has your token." * bool(token)
+        )
         return
     click.echo(f"Opening the web UI for {remote.url} in your browser.")
     with tempfile.TemporaryDirectory(prefix="memoradb-") as private:

@@ -177,7 +177,8 @@ def _for_server(options: list[tuple[str, str]]) -> tuple[str, list[tuple[str, st
     store = remote_store()
     os.makedirs(os.path.dirname(store), mode=0o700, exist_ok=True)
     files = [(name, os.path.abspath(os.path.expanduser(value))) for name, value in options if name in REMOTE[1:]]
-    return store, [*options, *files, ("token", os.environ.get("MEMORADB_TOKEN", ""))]
+    token = os.environ.get("MEMORADB_TOKEN")  # as ``token_in_environment`` does, whose module loads too much
+    return store, [*options, *files, ("token", "" if token is None else token or " ")]
 
 
 def _variable_names(event: bytes) -> str:

@@ -18,6 +18,7 @@ from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
 from memoradb.server.client.assistant import Remote
 from memoradb.server.client.releases import check_server
 from memoradb.server.hook.events import Scope
+from memoradb.server.token_file import token_in_environment
 
 from .watching import stamp, stamps_in, watch_list
 
@@ -93,7 +94,7 @@ def follow(listed: str) -> Report:
     reading = Reading(space=consent.space or None, has_folder=consent.scope.has)
     if changed or gone:
         remote = consent.remote
-        with remote.connect(os.environ.get("MEMORADB_TOKEN")) if remote else memoradb.open(consent.store) as database:
+        with remote.connect(token_in_environment()) if remote else memoradb.open(consent.store) as database:
             if remote:
                 check_server(database)
             if remote is None:  # a server may have such files from another machine

@@ -1,0 +1,47 @@
+"""Read a token from a file or the environment. A server and its clients may share one, so they must read it alike."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import Final
+
+from memoradb.core.errors import ConfigurationError
+from memoradb.core.text_files import Undecodable, decode
+
+VARIABLE: Final = "MEMORADB_TOKEN"
+
+
+def token_in_environment() -> str | None:
+    """Return MEMORADB_TOKEN for a client.
+
+    An empty one, as from an unset variable, becomes a blank for the server to refuse. Taken for none, it would lead to
+    the owner's token.
+    """
+    return None if (token := os.environ.get(VARIABLE)) is None else token or " "
+
+
+def read_token_file(path: str) -> str:
+    """Return the token without surrounding white space. Raise ``ConfigurationError`` if there is none."""
+    try:
+        token = decode(Path(path).read_bytes(), f"The token file {path}", is_secret=True).strip()
+    except Undecodable as error:
+        raise ConfigurationError(error.message, hint=error.hint) from None
+    except (OSError, ValueError) as error:
+        raise ConfigurationError(f"The token file {path} cannot be read: {error}.") from error
+    if not token:
+        raise ConfigurationError(f"The token file {path} is empty.")
+    return token
+
+
+def read_owner_token(path: str) -> str:
+    """Like ``read_token_file``, for the file that a server has made. It must still be private."""
+    try:
+        token = read_token_file(path)
+        if sys.platform != "win32" and os.stat(path).st_mode & 0o077:
+            raise ConfigurationError(f"The token file {path} is open to other users.")
+    except ConfigurationError as error:
+        error.hint = "Without that file, the server makes one when it starts. Or give it a token in MEMORADB_TOKEN."
+        raise
+    return token
