@@ -16,6 +16,7 @@ from memoradb.memql.syntax.administration import Command
 
 from .authority import Identity, Password
 from .endpoint import Endpoint
+from .options import RequestOptions
 from .request import Request
 from .scheduler import Task
 
@@ -49,7 +50,8 @@ async def administer(
     call = Request(CALL, parameters, origin=origin, options=request.options)
     result = answer(await system.route.run(trusted, call, task, lambda called: called))
     if system is endpoint:
-        await system.route.freshen(request.options, task)  # so that this member enforces what it has confirmed
+        own_write = RequestOptions(bookmark=system.core.bookmark, hold_ms=request.options.hold_ms)
+        await system.route.freshen(own_write, task)  # so that this member enforces what it has confirmed
     else:
         result.summary.position = None
     return result

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections.abc import Callable
 from functools import lru_cache
@@ -20,7 +21,7 @@ class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True):
     read: str = "bookmark"
     """The read level; see ``max_age_ms``."""
     bookmark: int = 0
-    """A log position that a read at the level ``bookmark`` must include."""
+    """A log position that a read at the level ``bookmark`` must include. Without one, a member reads linearizably."""
     key: str = ""
     """The client's idempotency key."""
     after: int | None = None
@@ -42,6 +43,13 @@ class ServerStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     """The server's number, or 0 outside a cluster."""
     leader: int = 0
     """The leader's number, or 0 if it is unknown."""
+    position: int = 0
+    """A committed position, for ``RequestOptions.after``, if the answer gives no bookmark."""
+
+    @property
+    def committed(self) -> int:
+        """The highest position that the answer tells of."""
+        return self.bookmark or self.position
 
 
 DEFAULT_OPTIONS: Final = RequestOptions()
@@ -56,6 +64,7 @@ HEADERS: Final = {
     "spaces": "Memoradb-Spaces",
     "member": "Memoradb-Member",
     "leader": "Memoradb-Leader",
+    "position": "Memoradb-Position",
 }
 """The HTTP header for each field."""
 
@@ -72,17 +81,19 @@ def restricted(options: RequestOptions | None, spaces: Spaces | None) -> Request
 
 
 @lru_cache(maxsize=64)
-def max_age_ms(read: str) -> int | None:
+def max_age_ms(read: str) -> float | None:
     """Return how long before a read its state must have been current, or None if the bookmark decides.
 
-    >>> max_age_ms("linearizable"), max_age_ms("bookmark"), max_age_ms("stale:500")
-    (0, None, 500)
+    >>> max_age_ms("linearizable"), max_age_ms("bookmark"), max_age_ms("stale:500"), max_age_ms("stale")
+    (0, None, 500, inf)
     """
     read = str(read).removesuffix(_NEEDS_SPACES)
-    found = re.fullmatch(r"bookmark|linearizable|stale:([0-9]{1,12})", read)
+    found = re.fullmatch(r"bookmark|linearizable|stale(?::([0-9]{1,12}))?", read)
     if found is None:
-        hint = "Use `bookmark`, `linearizable`, or `stale:500` for a state that is at most 500 ms old."
+        hint = "Use `bookmark`, `linearizable`, `stale:500` for a state that is at most 500 ms old, or `stale`."
         raise ArgumentError(f"There is no read level {read!r:.80}.", hint=hint)
+    if read == "stale":
+        return math.inf
     return None if read == "bookmark" else int(found[1] or 0)
 
 

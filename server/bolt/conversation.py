@@ -48,6 +48,8 @@ SILENCE_SECONDS: Final = 60
 
 _BOOKMARK: Final = re.compile(r"memoradb:([\w.-]+):([0-9]{1,18})")
 _INVALID_BOOKMARK: Final = "Neo.ClientError.Transaction.InvalidBookmark"
+_READ_LEVEL: Final = "memoradb.read"
+"""The key of a transaction's metadata that names a read level, for which Bolt has no field."""
 _numbers: Final = count(1)
 
 
@@ -240,13 +242,17 @@ class Conversation:
         if asked != self._asked:
             session, self._asked = self._open(session.secret, await self._database(session, asked)), asked
         await session.enter()
-        reason = (terms.tx_metadata or {}).get("reason")
+        metadata = terms.tx_metadata or {}
+        reason = metadata.get("reason")
+        options = self._after(session, terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS
+        if _READ_LEVEL in metadata:
+            options = structs.replace(options, read=str(metadata[_READ_LEVEL]))
         timeout_ms = max(terms.tx_timeout or 0, 0) or None
         return session, Request(
             timeout_ms=timeout_ms,
             read_only=terms.mode == "r",
             origin=Origin(reason=reason) if type(reason) is str else None,
-            options=self._after(session, terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,
+            options=options,
             metadata=terms.tx_metadata,
         )
 

@@ -52,7 +52,7 @@ def connect(
         ca_file: the authorities to trust for TLS, in PEM. The default is MEMORADB_CA_FILE, or else the system's.
         database: its name on a server with several. The address may also end with ``/db/NAME``.
         timeout: seconds to wait for the server's next byte.
-        read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
+        read: the level of reads in a cluster: ``bookmark``, ``linearizable``, ``stale:MILLISECONDS`` or ``stale``.
         retry_seconds: how long a request to a cluster is sent again after its first failure; 10 by default. If it is
             given, or there are several addresses, the client also waits that long for a first server to answer.
         values: with ``python``, results have Python's own dates and times, and dictionaries for nodes.

@@ -156,7 +156,9 @@ class RoutedConnection:
 
     def _heard(self, standing: ServerStatus | None) -> None:
         if standing is not None:
-            self._standing, self.bookmark = standing, max(self.bookmark, standing.bookmark)
+            self._standing = standing
+            if self.bookmark or standing.bookmark:  # a client without one keeps reading linearizably
+                self.bookmark = max(self.bookmark, standing.committed)
 
     @property
     def _is_clustered(self) -> bool:
@@ -239,7 +241,7 @@ class RoutedConnection:
                 with attempts:
                     self._choose()
                     self._connect()
-                    return send(attempts.sending(self._standing and self._standing.bookmark))
+                    return send(attempts.sending(self._standing and self._standing.committed))
 
     def _reach_first(self) -> None:
         """Connect, trying for ``retry_seconds`` while no server answers. Nothing has been sent, so this is safe."""

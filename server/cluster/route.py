@@ -1,14 +1,18 @@
 """The route on a member of a cluster.
 
-Reads run here, once the member is as fresh as their level demands. Writes and explicit transactions run on the leader,
-which may be this member. While there is none, they are held. Every write has a request id, so it can be sent again.
+Reads run here, once the member is as fresh as their level demands. One that names no level and brings no bookmark is
+linearizable, since its client may just have written through another member. Writes and explicit transactions run on the
+leader, which may be this member. While there is none, they are held. Every write has a request id, so it can be sent
+again.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from typing import TypeVar
+from typing import Final, TypeVar
+
+from msgspec import structs
 
 from memoradb.core.caller import ADMINISTRATION, Caller
 from memoradb.core.errors import MemoraDBError, MemQLError, NotLeader, ProposalDropped
@@ -39,6 +43,11 @@ from .writes import LeaderWrite
 
 T = TypeVar("T")
 
+_WEAKER_READ: Final = (
+    "To read what this member has, which may be old, ask for the read level `stale`: with read='stale', --read stale, "
+    "the header `Memoradb-Read: stale`, or over Bolt the metadata {'memoradb.read': 'stale'}."
+)
+
 
 class ClusterRoute(Sender):
     """A ``Route`` that behaves as a single server's, but may raise a ``ConsensusError``."""
@@ -57,18 +66,18 @@ class ClusterRoute(Sender):
     # --- reads
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
-        member, age_ms = self.member, max_age_ms(options.read)
+        member, age_ms = self.member, _allowed_age_ms(options)
         if age_ms is None:
             position = max(position, self._needed(options))
         elif member.age_ns >= age_ms * 1_000_000:
-            await self._gateway.catch_up(task, Hold(options.hold_ms))
+            await self._gateway.catch_up(task, Hold(options.hold_ms), advice=_WEAKER_READ)
         if member.committed < position:
-            await self._gateway.catch_up(task, Hold(options.hold_ms), position=position)
+            await self._gateway.catch_up(task, Hold(options.hold_ms), position=position, advice=_WEAKER_READ)
             if age_ms is None and member.committed < options.bookmark:
                 raise unknown_bookmark(options.bookmark)
 
     def _needed(self, options: RequestOptions) -> int:
-        return max(options.bookmark, self._core.forwarded_position, 1)  # a new member starts with nothing
+        return max(options.bookmark, self._core.forwarded_position)
 
     async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
         await self._gateway.catch_up(task, Hold(options.hold_ms))
@@ -85,7 +94,7 @@ class ClusterRoute(Sender):
         return await self._workers.run(task, prepare)
 
     def _is_stale(self, options: RequestOptions) -> bool:
-        if (age_ms := max_age_ms(options.read)) is None:
+        if (age_ms := _allowed_age_ms(options)) is None:
             return self.member.committed < self._needed(options)
         return self.member.age_ns >= age_ms * 1_000_000
 
@@ -93,7 +102,7 @@ class ClusterRoute(Sender):
         if self._is_stale(options := request.options):
             # Planning in a worker first is the price of a read that is going to wait anyway.
             is_known = self._core.short.get(request.text) is not None
-            if is_known or not (plan := await self._plan(request, task)) or ADMINISTRATION.isdisjoint(plan.calls):
+            if is_known or not (plan := await self._plan(request, task)) or _reads_here(plan):
                 await self.freshen(options, task)
 
     # --- statements
@@ -129,7 +138,10 @@ class ClusterRoute(Sender):
 
     async def _write(self, caller: Caller, request: Request, task: Task) -> StatementResult:
         origin = signed(caller, await identified(caller, request, task, self._workers))
-        wait = Hold(request.options.hold_ms)
+        given = request.options
+        wait = Hold(given.hold_ms)
+        if given.after == 0 and not given.repeated:  # the client has no bookmark yet, so ours takes its place
+            given = structs.replace(given, after=None)
 
         async def attempt(link: Link | None, options: RequestOptions) -> StatementResult:
             if link is not None:
@@ -140,7 +152,7 @@ class ClusterRoute(Sender):
 
         if self.member.leader not in (0, self.member.number):
             await self._check_forwardable(caller, request, task)
-        return await self._at_leader(attempt, caller, request.options, task, wait)
+        return await self._at_leader(attempt, caller, given, task, wait)
 
     # --- reaching the leader
 
@@ -261,6 +273,17 @@ class ClusterRoute(Sender):
 
     def close(self) -> None:
         self._gateway.close()
+
+
+def _allowed_age_ms(options: RequestOptions) -> float | None:
+    """Like ``max_age_ms``, but a missing bookmark allows no age."""
+    age_ms = max_age_ms(options.read)
+    return 0 if age_ms is None and not options.bookmark else age_ms
+
+
+def _reads_here(plan: LogicalPlan) -> bool:
+    """Return whether a statement answers from this member's graph, unlike a write or the member's status."""
+    return plan.read_only and ADMINISTRATION.isdisjoint(plan.calls)
 
 
 def _forwarded(options: RequestOptions) -> RequestOptions:

@@ -224,6 +224,7 @@ class OperationHandler(WindowHandler, MemoryHandler):
             return (position, question) if operation in (activity, questions) else position
 
         self.session.is_background = True
+        await self.session.freshen()  # or a member that is behind would find its old answer current
         reads: SharedReads = self.settings["reads"]
         session = self.session
         key = (session.database_name, session.caller.name, session.spaces, operation.name, repr(inputs))

@@ -114,6 +114,7 @@ async def guard(session: Session) -> None:
 
 @at_owner
 async def _needs_guard(session: Session) -> list[bool]:
+    await session.freshen()  # the read that follows may see a memory that was withheld just now
     return [needs_guard(session.snapshot())]
 
 

@@ -54,10 +54,15 @@ class Session(SessionRunner):
 
     async def perform(self, work: Callable[[Access], T], is_capped: bool = True) -> T:
         """Run a function that issues several statements in a worker. If ``is_capped``, one time limit covers all."""
-        self._admit()
         task = self.task(is_capped=is_capped)
-        await self._awaited(task, self._route.freshen(self.options, task))
+        await self.freshen(task)
         return await self._within_quota(partial(self._in_worker, task, partial(work, Access(self, task))))
+
+    async def freshen(self, task: Task | None = None) -> None:
+        """Wait until ``snapshot`` and ``latest`` satisfy the session's read level."""
+        self._admit()
+        task = task or self.task()
+        await self._awaited(task, self._route.freshen(self.options, task))
 
     async def ask_owner(
         self,
@@ -203,8 +208,9 @@ class Access(HasMemory):
     ) -> Result:
         session, given = self.session, self.session.options
         self._task.check_stopped()
-        # The read level is met. The step has its own share of the workers, because this thread waits for it.
-        options, task = RequestOptions(hold_ms=given.hold_ms), session.task(self._task.left_ms)
+        options = RequestOptions(bookmark=session.status().bookmark, hold_ms=given.hold_ms)  # the read level is met
+        # The step has its own share of the workers, because this thread waits for it.
+        task = session.task(self._task.left_ms)
         task.client = (task.client, "step")
         request = Request(query, parameters, options=given if has_key else options)
 
