@@ -104,18 +104,8 @@ class Memory:
     retention = _retention.retention
     set_retention = _retention.set_retention
     apply_retention = _retention.apply_retention
-    storeAll = _store.store_all
-    askAgain = _questions.ask_again
-    recordQuestions = _questions.record_questions
-    undoSession = _sessions.undo_session
-    undoSince = _activity.undo_since
-    undoSpan = _activity.undo_span
-    keepAll = _review.keep_all
-    setPolicy = _policy.set_policy
-    markChecked = _provenance.mark_checked
 
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Any]) -> None: ...
     def run(self, operation: Operation[..., Any], given: Mapping[str, Any]) -> Any: ...
 
 OPERATIONS: Final[Operations]
-EARLIER_SPELLINGS: Final[list[str]]

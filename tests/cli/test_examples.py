@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.cli.examples import OF_ANY_GRAPH, command, example_lines
+from memoradb.cli.examples import OF_ANY_GRAPH, OF_THE_SAMPLE, command, example_lines, token_in_shell
 from memoradb.core.errors import ConfigurationError
 from memoradb.server.config import ServerConfig
 from memoradb.server.settings import Settings
@@ -15,7 +15,7 @@ from memoradb.server.settings import Settings
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows gets lines for PowerShell")
 def test_there_is_one_for_curl_the_command_line_and_python() -> None:
-    curl, shell, python = example_lines(ServerConfig(), sample=False)
+    curl, shell, python = example_lines(ServerConfig(), OF_ANY_GRAPH)
     assert curl.startswith("curl -s http://127.0.0.1:8080/query -d '")
     assert shlex.split(shell)[-4:] == ["query", "--url", "memoradb://127.0.0.1:7688", OF_ANY_GRAPH[1]]
     assert shlex.split(python)[1] == "-c"
@@ -25,20 +25,20 @@ def test_there_is_one_for_curl_the_command_line_and_python() -> None:
 @pytest.mark.skipif(sys.platform != "win32", reason="only Windows gets lines for PowerShell")
 def test_powershell_gets_a_call_operator_and_no_double_quotes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", r"Q:\Ada L\python.exe")
-    post, shell, python = example_lines(ServerConfig(), sample=True, needs_token=True)
+    post, shell, python = example_lines(ServerConfig(), OF_THE_SAMPLE, token_in_shell(None), needs_token=True)
     assert post.startswith("Invoke-RestMethod") and python.startswith("& 'Q:/Ada L/python.exe' -c ")
     assert '"' not in shell + python
 
 
 def test_they_use_the_ports_that_are_open() -> None:
-    assert example_lines(ServerConfig(http_port=0, wire_port=0), sample=True) == []
-    lines = example_lines(ServerConfig(wire_port=0, http_port=81), sample=True)
+    assert example_lines(ServerConfig(http_port=0, wire_port=0), OF_THE_SAMPLE) == []
+    lines = example_lines(ServerConfig(wire_port=0, http_port=81), OF_THE_SAMPLE)
     assert all("http://127.0.0.1:81" in line for line in lines)
-    assert len(example_lines(ServerConfig(http_port=0), sample=True)) == 2
+    assert len(example_lines(ServerConfig(http_port=0), OF_THE_SAMPLE)) == 2
 
 
 def test_they_carry_the_token_without_showing_it() -> None:
-    lines = example_lines(ServerConfig(token="secret"), sample=False, needs_token=True)
+    lines = example_lines(ServerConfig(token="secret"), OF_ANY_GRAPH, token_in_shell(None), needs_token=True)
     assert not any("secret" in line for line in lines)
     assert ("$env:MEMORADB_TOKEN" if sys.platform == "win32" else "$MEMORADB_TOKEN") in lines[0]
     assert "MEMORADB_TOKEN" in lines[2]

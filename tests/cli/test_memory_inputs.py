@@ -95,7 +95,7 @@ def test_a_doubtful_command_changes_nothing(store, line, message):
     assert store.db.execute("MATCH (m:Memory) RETURN properties(m)").rows == before
 
 
-def test_names_are_listed_in_kebab_case_and_accepted_in_any(store):
+def test_names_are_listed_in_kebab_case_and_accepted_in_snake_case(store):
     listed = memoradb("memory", "--help-all").stdout
     assert "mark-checked" in listed and "markChecked" not in listed
-    assert [store.run(f"{name} {{a}}").exit_code for name in ("markChecked", "mark_checked")] == [0, 0]
+    assert [store.run(f"{name} {{a}}").exit_code for name in ("mark-checked", "mark_checked")] == [0, 0]

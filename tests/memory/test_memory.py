@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from memoradb.memory import memory, results
-from memoradb.memory.memory import EARLIER_SPELLINGS, OPERATIONS, Memory
+from memoradb.memory.memory import OPERATIONS, Memory
 
 STUB = """\
 # Generated from memory.py by `make generate`.
@@ -27,7 +27,6 @@ class Memory:
     def run(self, operation: Operation[..., Any], given: Mapping[str, Any]) -> Any: ...
 
 OPERATIONS: Final[Operations]
-EARLIER_SPELLINGS: Final[list[str]]
 """
 LOADED = """
 import sys, memoradb
@@ -44,7 +43,7 @@ def check_stub(module, stub):
 
 
 def test_the_stub_has_every_operation():
-    methods = {name: getattr(Memory, name).method for name in (*OPERATIONS.modules, *EARLIER_SPELLINGS)}
+    methods = {name: getattr(Memory, name).method for name in OPERATIONS.modules}
     modules = OPERATIONS.modules
     imports = [f"from .operations import {module} as _{module}" for module in sorted(set(modules.values()))]
     lines = [f"    {name} = _{modules[method]}.{method}" for name, method in methods.items()]

@@ -20,7 +20,7 @@ BOLT_3 = bytes.fromhex("6060b017 00000003") + bytes(12)
 def test_a_server_answers_and_stops_with_its_output_on_a_full_pipe(tmp_path):
     http, bolt = free_port(), free_port()
     options = [f"--data={tmp_path}/db", f"--http-port={http}", f"--bolt-port={bolt}", "--wire-port=0", "--mcp-port=0"]
-    command = [sys.executable, "-m", "memoradb", "serve", *options]
+    command = [sys.executable, "-m", "memoradb", "serve", "--no-auth", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as server:
         try:
             assert any(b"Ctrl-C" in line for line in server.stdout)

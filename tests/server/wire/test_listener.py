@@ -2,7 +2,6 @@
 
 import socket
 import threading
-import time
 
 import pytest
 
@@ -10,7 +9,6 @@ import memoradb
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.server.formats import wire_results
-from memoradb.server.formats.answers import decode_result
 from memoradb.server.formats.frames import FrameDecoder, encode_frame
 from memoradb.server.formats.messages import (
     Begin,
@@ -21,7 +19,6 @@ from memoradb.server.formats.messages import (
     Failure,
     Hello,
     Message,
-    Outcome,
     Rows,
     Run,
     Welcome,
@@ -54,19 +51,13 @@ def test_rows_come_in_column_batches(served: Served, monkeypatch: pytest.MonkeyP
     assert texts == [str(x) for x in numbers]
 
 
-def test_what_became_of_a_write_is_told_to_who_asks_later(served: Served) -> None:
-    asked_us = time.time_ns() // 1_000
+def test_the_feed_of_changes_tells_who_wrote(served: Served) -> None:
     origin = Origin("a client", tool="a test", request="only once")
     with Talk(served) as talk:
         talk.send(Run(1, "CREATE (n:Asked {at: date('2025-06-15')}) RETURN n.at AS at", origin=origin))
         while not isinstance(done := talk.receive(), Done):
             pass
     with Talk(served) as talk:
-        talk.send(Outcome(1, "only once", asked_us), Outcome(2, "never", asked_us))
-        found, nothing = talk.receive(), talk.receive()
-        assert isinstance(found, Done) and isinstance(nothing, Done)
-        assert found.summary["transaction"] == done.summary["transaction"] and not nothing.summary
-        assert str(decode_result(found.summary["answer"], "").values[0][0]) == "2025-06-15"
         talk.send(Changes(3, done.summary["position"] - 1))
         rows, end = talk.receive(), talk.receive()
         assert isinstance(rows, Rows) and isinstance(end, Done)
