@@ -16,7 +16,6 @@ from .config import ServerConfig
 from .core import core_of
 from .first_runs import FirstRuns
 from .local_route import LocalRoute
-from .options import ServerStatus
 from .owner_token import is_owner_token
 from .request import OwnerRoute, Request, Route
 from .statement_log import StatementLog
@@ -126,15 +125,6 @@ class Endpoint:
         """Return whether a secret is the token in the data directory."""
         directory = self.system.token_directory
         return directory is not None and is_owner_token(directory, secret)
-
-    def unconfirmed(self, status: ServerStatus) -> ServerStatus:
-        """Return a status for an answer that has not read the graph, such as a greeting.
-
-        A cluster's member may be behind then. With its bookmark, the client's first read would not be linearizable.
-        """
-        if self.core.make_route is None:
-            return status
-        return ServerStatus(0, status.member, status.leader, position=status.bookmark)
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""

@@ -43,13 +43,6 @@ class ServerStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     """The server's number, or 0 outside a cluster."""
     leader: int = 0
     """The leader's number, or 0 if it is unknown."""
-    position: int = 0
-    """A committed position, for ``RequestOptions.after``, if the answer gives no bookmark."""
-
-    @property
-    def committed(self) -> int:
-        """The highest position that the answer tells of."""
-        return self.bookmark or self.position
 
 
 DEFAULT_OPTIONS: Final = RequestOptions()
@@ -64,7 +57,6 @@ HEADERS: Final = {
     "spaces": "Memoradb-Spaces",
     "member": "Memoradb-Member",
     "leader": "Memoradb-Leader",
-    "position": "Memoradb-Position",
 }
 """The HTTP header for each field."""
 

@@ -40,6 +40,7 @@ from .routing import PAUSE_SECONDS, TICK_SECONDS, Credential, Dial, RoutedConnec
 
 T = TypeVar("T")
 
+_HEALTH: Final = "/api/v1/health"
 _TRANSACTIONS: Final = "/api/v1/transactions"
 
 
@@ -169,7 +170,8 @@ class HttpConnection(RoutedConnection):
         try:
             self._connection.request(method, path, body, headers | to_headers(terms) if terms else headers)
             response = self._connection.getresponse()
-            self._heard(from_headers(ServerStatus, response.headers.get))
+            is_result = response.status < 400 and not path.endswith(_HEALTH)
+            self._heard(from_headers(ServerStatus, response.headers.get), is_result)
             return response.status, response.headers.get("Content-Type", ""), response.read()
         except (OSError, http.client.HTTPException) as error:
             self._disconnect()
@@ -188,7 +190,7 @@ class HttpConnection(RoutedConnection):
             return probe._standing
 
     def _ask_standing(self, terms: RequestOptions | None) -> None:
-        status, _, answer = self._request("GET", "/api/v1/health", b"", {}, terms)
+        status, _, answer = self._request("GET", _HEALTH, b"", {}, terms)
         if self._standing is None and (error := answer_error(status, answer)).detail == BAD_GATEWAY:
             raise error
 

@@ -154,11 +154,19 @@ class RoutedConnection:
         """Fetch a page of the change feed."""
         raise NotImplementedError
 
-    def _heard(self, standing: ServerStatus | None) -> None:
-        if standing is not None:
-            self._standing = standing
-            if self.bookmark or standing.bookmark:  # a client without one keeps reading linearizably
-                self.bookmark = max(self.bookmark, standing.committed)
+    def _heard(self, standing: ServerStatus | None, is_result: bool) -> None:
+        """Note what a server says about itself, with a result or else with a greeting or an error."""
+        if standing is None:
+            return
+        self._standing = standing
+        # A member that greets may be behind. With its position as a bookmark, the first read would not be linearizable.
+        if is_result or self.bookmark or not self._is_clustered:
+            self.bookmark = max(self.bookmark, standing.bookmark)
+
+    @property
+    def position(self) -> int:
+        """The server's position at its latest answer. Unlike the bookmark, it is known from the greeting on."""
+        return self._standing.bookmark if self._standing else 0
 
     @property
     def _is_clustered(self) -> bool:
@@ -241,7 +249,7 @@ class RoutedConnection:
                 with attempts:
                     self._choose()
                     self._connect()
-                    return send(attempts.sending(self._standing and self._standing.committed))
+                    return send(attempts.sending(self._standing and self._standing.bookmark))
 
     def _reach_first(self) -> None:
         """Connect, trying for ``retry_seconds`` while no server answers. Nothing has been sent, so this is safe."""

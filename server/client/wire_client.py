@@ -35,6 +35,7 @@ from ..formats.messages import (
     Cancel,
     Changes,
     Commit,
+    Done,
     Failure,
     Hello,
     Message,
@@ -310,7 +311,7 @@ class WireConnection(RoutedConnection):
             if taken:  # the stream cannot go on without these bytes
                 self._socket.close()
         message = self._waiting.pop(0)
-        self._heard(getattr(message, "standing", None))
+        self._heard(getattr(message, "standing", None), type(message) is Done)
         if type(message) is Failure and message.id == -1:
             self._socket.close()
         return message

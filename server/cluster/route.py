@@ -3,16 +3,14 @@
 Reads run here, once the member is as fresh as their level demands. One that names no level and brings no bookmark is
 linearizable, since its client may just have written through another member. Writes and explicit transactions run on the
 leader, which may be this member. While there is none, they are held. Every write has a request id, so it can be sent
-again.
+again. Only a read-only transaction that accepts a stale state runs here.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Generator, Mapping
+from contextlib import contextmanager, nullcontext, suppress
 from typing import Final, TypeVar
-
-from msgspec import structs
 
 from memoradb.core.caller import ADMINISTRATION, Caller
 from memoradb.core.errors import MemoraDBError, MemQLError, NotLeader, ProposalDropped
@@ -48,6 +46,9 @@ _WEAKER_READ: Final = (
     "the header `Memoradb-Read: stale`, or over Bolt the metadata {'memoradb.read': 'stale'}."
 )
 
+_ABOUT_MEMBER: Final = frozenset(("db.checkpoint", "db.copies", "dbms.listTransactions", "dbms.killTransactions"))
+"""The procedures, besides those of ``ADMINISTRATION``, that concern this member and not the graph."""
+
 
 class ClusterRoute(Sender):
     """A ``Route`` that behaves as a single server's, but may raise a ``ConsensusError``."""
@@ -70,9 +71,11 @@ class ClusterRoute(Sender):
         if age_ms is None:
             position = max(position, self._needed(options))
         elif member.age_ns >= age_ms * 1_000_000:
-            await self._gateway.catch_up(task, Hold(options.hold_ms), advice=_WEAKER_READ)
+            with _naming_weaker_read():
+                await self._gateway.catch_up(task, Hold(options.hold_ms))
         if member.committed < position:
-            await self._gateway.catch_up(task, Hold(options.hold_ms), position=position, advice=_WEAKER_READ)
+            with _naming_weaker_read() if age_ms is None else nullcontext():
+                await self._gateway.catch_up(task, Hold(options.hold_ms), position=position)
             if age_ms is None and member.committed < options.bookmark:
                 raise unknown_bookmark(options.bookmark)
 
@@ -138,10 +141,7 @@ class ClusterRoute(Sender):
 
     async def _write(self, caller: Caller, request: Request, task: Task) -> StatementResult:
         origin = signed(caller, await identified(caller, request, task, self._workers))
-        given = request.options
-        wait = Hold(given.hold_ms)
-        if given.after == 0 and not given.repeated:  # the client has no bookmark yet, so ours takes its place
-            given = structs.replace(given, after=None)
+        wait = Hold(request.options.hold_ms)
 
         async def attempt(link: Link | None, options: RequestOptions) -> StatementResult:
             if link is not None:
@@ -152,7 +152,7 @@ class ClusterRoute(Sender):
 
         if self.member.leader not in (0, self.member.number):
             await self._check_forwardable(caller, request, task)
-        return await self._at_leader(attempt, caller, given, task, wait)
+        return await self._at_leader(attempt, caller, request.options, task, wait)
 
     # --- reaching the leader
 
@@ -212,6 +212,9 @@ class ClusterRoute(Sender):
     # --- transactions
 
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
+        if request.read_only and max_age_ms(request.options.read):  # Neo4j's drivers put most reads in a transaction
+            await self.freshen(request.options, task)
+            return await self._local.begin(caller, request, task)
         gateway, wait = self._gateway, Hold(request.options.hold_ms)
 
         async def attempt(link: Link | None, options: RequestOptions) -> None:
@@ -224,9 +227,9 @@ class ClusterRoute(Sender):
                     return await self._local.begin(caller, request, task)
             await self._begin_remotely(link, caller, request, task, wait)
 
-        await self._at_leader(
-            attempt, caller, RequestOptions(hold_ms=request.options.hold_ms), task, wait, writes=False
-        )
+        options = RequestOptions(hold_ms=request.options.hold_ms)
+        with _naming_weaker_read() if request.read_only else nullcontext():
+            await self._at_leader(attempt, caller, options, task, wait, writes=False)
 
     async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
         transactions, name, after = self._core.transactions, request.transaction, request.options.after
@@ -269,10 +272,20 @@ class ClusterRoute(Sender):
         return self.member.operator.health()
 
     def metrics(self) -> Mapping[str, float]:
-        return self.member.operator.metrics()
+        return self.member.operator.metrics() | {"cluster_catch_ups": self._gateway.catch_ups}
 
     def close(self) -> None:
         self._gateway.close()
+
+
+@contextmanager
+def _naming_weaker_read() -> Generator[None]:
+    """Tell a read that fails for lack of a majority how to do without one."""
+    try:
+        yield
+    except NotLeader as error:
+        error.hint = f"{error.hint} {_WEAKER_READ}"
+        raise
 
 
 def _allowed_age_ms(options: RequestOptions) -> float | None:
@@ -283,7 +296,7 @@ def _allowed_age_ms(options: RequestOptions) -> float | None:
 
 def _reads_here(plan: LogicalPlan) -> bool:
     """Return whether a statement answers from this member's graph, unlike a write or the member's status."""
-    return plan.read_only and ADMINISTRATION.isdisjoint(plan.calls)
+    return plan.read_only and ADMINISTRATION.isdisjoint(plan.calls) and _ABOUT_MEMBER.isdisjoint(plan.procedures)
 
 
 def _forwarded(options: RequestOptions) -> RequestOptions:

@@ -20,7 +20,7 @@ from ..attempts import REFUSALS
 from ..authority import Secret, credential
 from ..endpoint import Endpoint
 from ..formats.http_values import JSON
-from ..options import HEADERS, RequestOptions, ServerStatus, from_headers, to_headers
+from ..options import HEADERS, RequestOptions, from_headers, to_headers
 from ..session import Session
 from ..transport.browsers import check_local
 from ..transport.traffic import Payload
@@ -271,14 +271,9 @@ class Handler(BodyHandler):
 
     # --- responses
 
-    def _server_status(self) -> ServerStatus:
-        if hasattr(self, "session"):
-            return self.session.status() if self.get_status() < 400 else self.session.status_without_read()
-        status = self.endpoint.route.status()
-        return structs.replace(status, bookmark=0) if self.is_stranger else self.endpoint.unconfirmed(status)
-
     def flush(self, include_footers: bool = False) -> Any:
-        for name, value in to_headers(self._server_status()).items():
+        status = (getattr(self, "session", None) or self.endpoint.route).status()
+        for name, value in to_headers(structs.replace(status, bookmark=0) if self.is_stranger else status).items():
             self.set_header(name, value)
         if self.endpoint.config.cors_origins and not self._has_sent_headers:
             self.add_header("Vary", "Origin")

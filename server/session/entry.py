@@ -80,9 +80,3 @@ class SessionEntry(SessionIdentity):
     def status(self) -> ServerStatus:
         """Return what an answer says about the server and the session's database."""
         return self._route.status() if self.has_database or self._endpoint.route_to else ServerStatus(0)
-
-    def status_without_read(self) -> ServerStatus:
-        """Return the ``status`` for a greeting or an error."""
-        if self.caller.is_local or self.caller.is_forwarded:  # they send no bookmark back
-            return self.status()
-        return self._endpoint.unconfirmed(self.status())

@@ -104,7 +104,7 @@ def space_words(spaces: Iterable[str], read_spaces: Iterable[str]) -> list[tuple
 
 def read_option(command: Any) -> Any:
     """Add the ``--read`` option."""
-    text = "With --url, how fresh reads in a cluster are: bookmark (the default), linearizable, stale:MS or stale."
+    text = "How fresh reads in a cluster are: bookmark (the default), linearizable, stale:MS or stale."
     return click.option("--read", metavar="LEVEL", help=text)(command)
 
 

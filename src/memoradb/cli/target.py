@@ -79,14 +79,14 @@ def opened(
 
                 check_server(client)
             yield client
-    elif read is not None:
-        raise click.UsageError("--read needs --url.")
     else:
         if given.get("memoradb.is_memory") and not (data or os.environ.get(VARIABLE)):
             _mention_server()
         path, imports = directory(data, make=False), "." if import_directory is None else import_directory
         if creates is True or not _is_unused(path):
             with _open(data, imports, hosts) as database:
+                if read is not None:
+                    _set_read_level(database, read)
                 yield database
         elif creates:
             with ExitStack() as stack:
@@ -106,6 +106,16 @@ def _open(data: str | None, imports: str, hosts: str) -> Target:
     if data and is_new:
         click.echo(printable(f"Created a new database in {data}.{_similar(data)}"), err=True)
     return database
+
+
+def _set_read_level(database: Target, read: str) -> None:
+    """Apply ``--read`` to a directory. It matters only if that is a member's, which a command always joins."""
+    from memoradb.server.options import max_age_ms
+    from memoradb.sharing.joined import JoinedBackend
+
+    max_age_ms(read)
+    if isinstance(database.backend, JoinedBackend):
+        database.backend.read = read
 
 
 def _is_unused(path: str) -> bool:
