@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.database import Database
@@ -125,6 +126,11 @@ class Endpoint:
         """Return whether a secret is the token in the data directory."""
         directory = self.system.token_directory
         return directory is not None and is_owner_token(directory, secret)
+
+    @cached_property
+    def takes_owner_token(self) -> bool:
+        """Whether the single token of the settings is the owner's."""
+        return self.config.token is not None and self.is_owner_token(self.config.token)
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""

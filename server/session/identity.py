@@ -54,7 +54,7 @@ class SessionIdentity:
             endpoint: where the client came in.
             protocol: the label for counters and logs.
             secret: the token that the client presents, or the result of ``Authority.login``.
-            name: what the client calls itself. It is the principal only if no token is required.
+            name: what the client calls itself. It is the principal, unless a credential other than the owner's names it.
             address: the client's host or process.
             is_connection: whether transactions end with this session, instead of belonging to the token.
             is_model: whether a language model makes the requests.
@@ -77,13 +77,15 @@ class SessionIdentity:
         self.secret, self._connection = secret, object() if is_connection else None
         self._accepts_stale = accepts_stale
         identity = self.identity = None if forwarded else endpoint.authority.identify(secret, accepts_stale)
-        name = identity.name if identity else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
+        # All of the owner's programs share one token, and could write any principal through the directory.
+        named = None if identity and identity.key == UNNAMED and endpoint.system.takes_owner_token else identity
+        name = named.name if named else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
         tool = WINDOW_TOOL if protocol == WINDOW else MODEL_TOOL if is_model else None
         self._unlimited = forwarded or Caller(
             Origin(WINDOW if protocol == WINDOW and name == UNNAMED else name, tool),
             protocol,
             address,
-            identity.key if identity else None,
+            named.key if named else None,
             is_local=endpoint.is_local,
             is_model=is_model,
             import_directory=import_directory if endpoint.is_local else endpoint.config.import_directory or "",

@@ -144,6 +144,16 @@ def test_the_owner_gets_in_by_every_way_also_after_a_restart(data):
     assert len(tokens) == 1 and (data / FILE).stat().st_mode & 0o777 == 0o600
 
 
+def test_only_the_owners_clients_name_themselves_in_the_history(data):
+    with served(data, ports := Ports()):
+        for token, principal in (None, "importer"), (add_token(str(data), "app"), "app"):
+            with memoradb.connect(ports.wire_url, token=token) as db:
+                with db.transaction(origin=memoradb.Origin("importer")) as transaction:
+                    transaction.execute("CREATE (:Note {by: $by})", {"by": principal})
+                asked = "MATCH (n:Note {by: $by}) CALL db.history(n) YIELD principal RETURN principal"
+                assert db.execute(asked, {"by": principal}).value() == principal
+
+
 @pytest.mark.skipif(not shutil.which("curl"), reason="needs curl")
 @pytest.mark.parametrize("option", ["--data", "--databases", "--token-file"])
 def test_the_banners_commands_work_as_printed(tmp_path, option):
