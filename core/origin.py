@@ -12,7 +12,7 @@ from .limits import ORIGIN_TEXT_MAX
 from .serializable import SerializableStruct
 
 
-class Origin(SerializableStruct, Struct, frozen=True, omit_defaults=True):
+class Origin(SerializableStruct, Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """The client, tool and reason behind a transaction. Every field is optional.
 
     >>> Origin("claude", tool="store").updated(Origin(tool="update", reason="a correction"))

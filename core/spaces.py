@@ -89,6 +89,19 @@ class Spaces(Struct, frozen=True, forbid_unknown_fields=True):
         return cls(SpaceSet.of(written + read), SpaceSet.of(written), written[0] if written else DEFAULT_SPACE)
 
 
+def restriction(spaces: str | Iterable[str], read_spaces: str | Iterable[str] = ()) -> Spaces:
+    """Return the rights that a caller asks for, like ``Spaces.of``. Raise ``ArgumentError`` if it names no space."""
+    if (asked := Spaces.of(spaces, read_spaces)).read == NONE:
+        raise empty_restriction()
+    return asked
+
+
+def empty_restriction() -> ArgumentError:
+    """Return the error for a restriction without a space, which could mean all spaces or none."""
+    hint = "Name at least one, or leave the restriction out. The default space is ''."
+    return ArgumentError("The restriction of spaces is empty.", hint=hint)
+
+
 def bound_to(spaces: Sequence[str], read_spaces: Sequence[str]) -> Spaces | None:
     """Return the rights for the options ``--space`` and ``--read-space``; None if neither is given."""
     return Spaces.of(spaces, read_spaces) if spaces or read_spaces else None

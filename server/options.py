@@ -12,10 +12,12 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.spaces import Spaces
+from memoradb.core.spaces import NONE, Spaces, empty_restriction
+
+from .fields import check_fields
 
 
-class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True):
+class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """How fresh a read must be, and how a write is recognised when it is sent again."""
 
     read: str = "bookmark"
@@ -46,6 +48,7 @@ class ServerStatus(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 DEFAULT_OPTIONS: Final = RequestOptions()
+_UNRESTRICTED: Final = Spaces()
 
 HEADERS: Final = {
     "read": "Memoradb-Read",
@@ -93,6 +96,9 @@ def check_options(options: RequestOptions) -> RequestOptions:
     """Return the options, or raise ``ArgumentError`` if no server could meet them."""
     if max_age_ms(options.read) is None and options.bookmark < 0:
         raise unknown_bookmark(options.bookmark)
+    # Neither reading nor writing is valid: it is what remains of two restrictions that share no space.
+    if (spaces := options.spaces) and (spaces == _UNRESTRICTED or spaces.read == NONE != spaces.write):
+        raise empty_restriction()
     return options
 
 
@@ -114,8 +120,18 @@ def from_headers(kind: type[RequestOptions | ServerStatus], header: Callable[[st
     """Decode a ``kind``, or return None if it has no header. Raise ``ArgumentError`` for an invalid one."""
     given: dict[str, Any] = {name: value for name in kind.__struct_fields__ if (value := header(HEADERS[name]))}
     try:
-        if "spaces" in given:
-            given["spaces"] = msgspec.json.decode(given["spaces"], type=Spaces)
+        if kind is RequestOptions and (text := header(HEADERS["spaces"])) is not None:
+            given["spaces"] = _spaces_in(text)
         return msgspec.convert(given, kind, strict=False) if given else None
-    except (msgspec.MsgspecError, UnicodeError) as error:
+    except (msgspec.MsgspecError, UnicodeError, RecursionError) as error:
         raise ArgumentError(f"A MemoraDB header is not valid: {error}.") from None
+
+
+def _spaces_in(text: str) -> Spaces:
+    if not text.strip():  # as from a variable that is not set
+        raise empty_restriction()
+    try:
+        return msgspec.json.decode(text, type=Spaces)
+    except msgspec.ValidationError:
+        check_fields(Spaces, msgspec.json.decode(text))
+        raise

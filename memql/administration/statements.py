@@ -15,6 +15,7 @@ import msgspec
 
 from memoradb.core.caller import Action, Caller, refusal
 from memoradb.core.errors import ArgumentError, ConfigurationError, DatabaseNotFound, OutcomeUnknown
+from memoradb.core.spaces import restriction
 from memoradb.core.temporal import from_python
 from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
@@ -205,6 +206,8 @@ def lowered(
     Hashing a password takes long. The caller has checked the old password of ``change_password``.
     """
     kind, fields, secret = command.kind, dict(command.fields), new_token()
+    if fields.keys() & {"spaces", "read_spaces"}:
+        restriction(fields.get("spaces", ()), fields.get("read_spaces", ()))
     if kind == "change_password":
         if fields.pop("old_password") == fields["password"]:
             raise ArgumentError("The new password is the same as the old one.")

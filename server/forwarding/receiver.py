@@ -19,6 +19,8 @@ from .link import Outbox
 class Receiver(WireConnection):
     """The peer's certificate takes the place of HELLO. The peer has authenticated its clients."""
 
+    _is_client = False
+
     def __init__(self, endpoint: Endpoint, connections: set[WireConnection]) -> None:
         super().__init__(endpoint, connections)
         self._is_signed_in = self._packed_lists = True

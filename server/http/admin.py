@@ -65,7 +65,9 @@ class SnapshotHandler(Handler):
     """POST /api/v1/snapshot: write a checkpoint now."""
 
     success, needs_engine = 201, True
+    has_optional_body = True
 
     async def post(self) -> None:
+        await self.body()
         position, durable = await self.session.checkpoint()
         self.answer({"status": "ok", "position": position, "durable": durable}, 201)

@@ -4,17 +4,22 @@ from __future__ import annotations
 
 from typing import Any
 
+from memoradb.backup.procedures import OPTIONS
 from memoradb.result import Result
 
+from ..fields import check_names
 from ..formats.http_values import json_value
 from ..request import Request
 from .base import Handler
 
 
 class _BackupHandler(Handler):
+    takes, has_optional_body = None, True  # the fields depend on the procedure
+
     async def call(self, name: str) -> list[dict[str, Any]]:
-        options = await self.body() if self.received_bytes else {}
+        options = await self.body()
         inputs = ("target", "directory") if name == "restore" else ("target",)
+        check_names(options, (*inputs, *OPTIONS[name].__struct_fields__))
         parameters = {field: options.pop(field, None) for field in inputs} | {"options": options}
         statement = f"CALL backup.{name}(${', $'.join(parameters)})"
         result = await self.session.run(Request(statement, parameters), Result, self.session.task(is_capped=False))

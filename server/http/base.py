@@ -19,6 +19,7 @@ from memoradb.core.outcomes import is_in_doubt
 from ..attempts import REFUSALS
 from ..authority import Secret, credential
 from ..endpoint import Endpoint
+from ..fields import check_names
 from ..formats.http_values import JSON
 from ..options import HEADERS, RequestOptions, from_headers, to_headers
 from ..session import Session
@@ -33,7 +34,9 @@ METADATA_PATH: Final = "/.well-known/oauth-protected-resource"
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
-_OPTIONS: Final = frozenset(HEADERS.values())
+_OPTIONS: Final = tuple(HEADERS[name] for name in RequestOptions.__struct_fields__)
+_OURS: Final = "Memoradb"
+"""The start of our headers' names, in the case that Tornado gives them."""
 _RELAYED: Final = frozenset(("Host", "Accept", "Content-Type"))
 _PREFIX: Final = re.compile(r"/db/([^/]+)")
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
@@ -55,8 +58,11 @@ def prefix_of(database: str) -> str:
 
 
 def options_in(headers: Mapping[str, str]) -> RequestOptions | None:
-    """Return the options in a request's headers, if there are any."""
-    return None if _OPTIONS.isdisjoint(headers) else from_headers(RequestOptions, headers.get)
+    """Return the options in a request's headers, if there are any. Raise ``ArgumentError`` for an unknown one."""
+    if _OURS not in "".join(headers) and HEADERS["key"] not in headers:
+        return None
+    check_names([name for name in headers if name.startswith(_OURS)], _OPTIONS, "header")
+    return from_headers(RequestOptions, headers.get)
 
 
 def is_accepted(media_type: str, accept: str) -> bool:
@@ -85,13 +91,13 @@ class Handler(BodyHandler):
     """Whether long statements go on while this connection is read and written."""
 
     # What ``openapi`` says of the route, beside the docstring. None stands for any object.
-    has_optional_body = False
-    takes: Any = None
     gives: Any = None
     success = 200
     media_type = JSON
     counts: ClassVar[Mapping[str, int]] = {}
     """The whole numbers in the query string, with their defaults."""
+    texts: ClassVar[tuple[str, ...] | None] = ()
+    """The other parameters in the query string. None allows any, where browsers or another standard make the URL."""
 
     @classmethod
     def methods(cls) -> list[str]:
@@ -127,6 +133,7 @@ class Handler(BodyHandler):
                 self.options = self._preflight  # a browser sends no token with it
                 return self.expect_body(0)
             self.authenticate()
+            self._check_request()
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return None
@@ -137,6 +144,17 @@ class Handler(BodyHandler):
         else:
             self.admit()
         return None
+
+    def _check_request(self) -> None:
+        """Raise ``ArgumentError`` for a header, a parameter or a body that the route would ignore."""
+        request = self.request
+        if not hasattr(self, "session"):  # which has read the headers
+            self.request_options()
+        if self.texts is not None:
+            check_names(request.query_arguments, (*self.counts, *self.texts), "parameter")
+            has_body = request.headers.get("Content-Length", "0") != "0" or "Transfer-Encoding" in request.headers
+            if has_body and request.method == "GET" and "get" in self.methods():
+                raise ArgumentError("A GET request takes no body.", hint="Put its parameters into the URL.")
 
     @property
     def database_name(self) -> str:

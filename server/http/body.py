@@ -11,6 +11,7 @@ from tornado.web import RequestHandler, stream_request_body
 
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemoteProtocolError
 
+from ..fields import check_fields
 from ..formats.http_values import JSON, json_bytes, json_payload
 from ..formats.messages import decode_value
 from ..scheduler import limit_current
@@ -19,20 +20,22 @@ from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, de
 from ..transport.envelope import json_timeout
 from ..transport.runs import is_light
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
+from . import shapes
 from .tornado_internals import has_whole_body
 
 DISCARD_BYTES_MAX: Final = 1 << 30
 """Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
 
 
-def decoded_object(data: bytes, is_msgpack: bool) -> dict[str, Any]:
-    """Decode a body as a JSON object or a MessagePack map, or raise ``RemoteProtocolError``."""
+def decoded_object(data: bytes, is_msgpack: bool, shape: Any) -> dict[str, Any]:
+    """Decode a body as a JSON object or a MessagePack map with the fields of ``shape``. Raises like ``body``."""
     try:
         found = decode_value(data, in_pieces=True) if is_msgpack else decode_json(data)
     except MALFORMED as error:
         raise RemoteProtocolError(f"The body is not JSON: {error}.") from None
     if not isinstance(found, dict):
         raise RemoteProtocolError(f"The body must be a {'map' if is_msgpack else 'JSON object'}.")
+    check_fields(shape, found)
     return found
 
 
@@ -42,6 +45,9 @@ class BodyHandler(RequestHandler):
 
     session: Session
     """Set by ``Handler.authenticate``."""
+    takes: Any = shapes.Nothing
+    """The shape of the body of a POST. With None, the handler checks the fields itself, or the body has none."""
+    has_optional_body = False
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.received_bytes = 0
@@ -113,14 +119,17 @@ class BodyHandler(RequestHandler):
         Raises:
             LimitError: the body is too long, or there was no room for it.
             RemoteProtocolError: the body is something else.
+            ArgumentError: it has a field that the route does not take.
         """
+        if self.has_optional_body and not self.received_bytes:
+            return {}
         upload = self.upload()
 
         def decode() -> Any:
             data = upload.take()
             if timed and len(data) > SKIMMED_BYTES_MIN:
                 limit_current(short_fields(data).get("timeout_ms") if msgpack else json_timeout(data))
-            return decoded_object(data, msgpack)
+            return decoded_object(data, msgpack, self.takes)
 
         return decode() if upload.size <= ON_LOOP_BYTES else await self._while_connected(self.session.decode(decode))
 

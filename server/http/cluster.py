@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from memoradb.core.errors import ArgumentError, ConfigurationError, ProcedureError
+from memoradb.core.errors import ConfigurationError, ProcedureError
 from memoradb.result import Result
 
 from ..request import Request
+from . import shapes
 from .base import Handler
 
 
@@ -29,8 +30,7 @@ class ClusterStatusHandler(_ClusterHandler):
 class ClusterCommandHandler(_ClusterHandler):
     """POST /api/v1/cluster/COMMAND, with ``{"member": number}`` if the command takes one."""
 
+    takes, has_optional_body = shapes.ClusterCommand, True
+
     async def post(self, name: str) -> None:
-        body = await self.body() if self.received_bytes else {}
-        if body.keys() - {"member"}:
-            raise ArgumentError("The only field is `member`.")
-        await self.call(name, body)
+        await self.call(name, await self.body())

@@ -49,6 +49,8 @@ class Script(msgspec.Struct):
 class ConsoleHandler(WindowHandler):
     """POST ``api/console/ACTION``. Closing the connection cancels the running statement."""
 
+    takes = Script
+
     def authenticate(self) -> None:
         super().authenticate()
         # A script may use other databases or administer, for which the owner of this one lacks the caller's rights.

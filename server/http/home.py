@@ -39,7 +39,7 @@ class Form(Struct):
 class HomeHandler(Handler):
     """GET /: leads a browser to the web UI or its sign-in form. Only a client that may query sees what it holds."""
 
-    media_type = "text/html"
+    media_type, texts = "text/html", None
 
     def authenticate(self) -> None:
         # A browser signs in at the server that it has reached.

@@ -20,6 +20,8 @@ from .base import Handler
 class MemoryHandler(Handler):
     """Runs the memory operation named in the path."""
 
+    takes = None  # the operation checks its inputs
+
     async def post(self, name: str) -> None:
         operation = OPERATIONS.get(procedure_name(name))
         if operation is None:

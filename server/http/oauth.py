@@ -15,6 +15,8 @@ METADATA: Final = f"{re.escape(METADATA_PATH)}(?:/.*)?"
 class ResourceHandler(Handler):
     """GET /.well-known/oauth-protected-resource: names the identity provider. It needs no token."""
 
+    texts = None
+
     def authenticate(self) -> None:
         pass
 

@@ -13,6 +13,7 @@ from tornado.web import Application
 from memoradb.core.version import __version__
 from memoradb.memory.memory import OPERATIONS
 
+from ..fields import OPEN
 from ..formats.http_values import JSON
 from .base import Handler
 from .memory import MemoryHandler
@@ -41,9 +42,11 @@ def describe(application: Application) -> Schema:
     """Return the description of all routes but OAuth's, and the window's, which only its own page may use."""
     shapes: Schema = {}
 
-    def schema(shape: Any) -> Schema:
+    def schema(shape: Any, is_request: bool = False) -> Schema:
         (found,), named = msgspec.json.schema_components([shape], ref_template="#/components/schemas/{name}")
-        shapes.update(named)
+        for name, one in named.items():
+            further = {"additionalProperties": any(name == kind.__name__ for kind in OPEN)}
+            shapes[name] = one | further if is_request else one
         return found if shape else _OBJECT
 
     failed = {"description": "An error.", "content": {"application/problem+json": {"schema": schema(Problem)}}}
@@ -66,7 +69,7 @@ def describe(application: Application) -> Schema:
             continue
         for method in kind.methods():
             path, parameters = _template(pattern, kind, method)
-            takes = schema(kind.takes) if method == "post" else None
+            takes = schema(kind.takes, is_request=True) if method == "post" else None
             found = described(kind, inspect.getdoc(kind) or "", takes, schema(kind.gives))
             paths.setdefault(path, {})[method] = found | {"parameters": parameters}
     return {

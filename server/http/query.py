@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterable
 from contextlib import suppress
 from itertools import chain
-from typing import Any, Final
+from typing import Any
 
 from msgspec import Struct, structs
 
-from memoradb.core.errors import Cancelled, MemoraDBError, ParameterMissing, RemoteProtocolError
+from memoradb.core.errors import Cancelled, MemoraDBError, RemoteProtocolError
 from memoradb.core.values import Value
 from memoradb.memql.result import StatementResult
 
@@ -34,8 +34,6 @@ from . import shapes
 from .base import Handler
 from .errors import problem, status_of
 from .transactions import origin_in
-
-_FIELDS: Final = frozenset(shapes.Query.__annotations__)
 
 
 class Tried(Struct):
@@ -86,8 +84,6 @@ class StatementHandler(Handler):
 def request_in(body: dict[str, Any]) -> Request:
     """Return the request that a body describes, or raise ``RemoteProtocolError``."""
     query, parameters = body.get("query"), body.get("parameters")
-    if query is None and (unknown := body.keys() - _FIELDS):
-        raise RemoteProtocolError(f"There is no field `{min(map(str, unknown))}`.", hint="Did you mean `query`?")
     if not isinstance(query, str):
         raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')
     if parameters is not None and not isinstance(parameters, dict):
@@ -127,8 +123,6 @@ class QueryHandler(StatementHandler):
             rest = await self.outcome(body, (structs.replace(request, stream=rows), rows.rest))
             assert rest is not None
         except Exception as error:
-            if isinstance(error, ParameterMissing) and (unknown := body.keys() - _FIELDS):
-                error.hint = f"There is no field `{min(map(str, unknown))}`. Send the values in `parameters`."
             if not self._has_sent_headers:
                 raise
             await self._break_off(rows.failure(error) if isinstance(error, MemoraDBError) else b"")

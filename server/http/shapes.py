@@ -1,8 +1,14 @@
-"""What the routes take and give, for ``openapi``. The memory operations declare their own."""
+"""What the routes take and give. A body may have no other fields. The memory operations declare their own."""
 
 from __future__ import annotations
 
 from typing import Any, Literal, NotRequired, Required, TypedDict
+
+from ..fields import takes_any_field
+
+
+class Nothing(TypedDict):
+    """An object without fields."""
 
 
 class Origin(TypedDict, total=False):
@@ -55,6 +61,7 @@ class Commit(TypedDict, total=False):
     origin: Origin
 
 
+@takes_any_field
 class Node(TypedDict):
     """A node of the simple API. Further members become properties."""
 
@@ -86,6 +93,12 @@ class Hybrid(TypedDict, total=False):
     node_id: Required[int]
     depth: int
     top_k: int
+
+
+class ClusterCommand(TypedDict, total=False):
+    """The member that a command concerns, if it takes one."""
+
+    member: int
 
 
 class Problem(TypedDict):

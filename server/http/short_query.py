@@ -77,7 +77,11 @@ class ShortQuery(HTTPMessageDelegate):
     def headers_received(self, start_line: Any, headers: HTTPHeaders) -> Awaitable[None] | None:
         for method, pattern, kind in self._routes.statements:
             target = pattern.fullmatch(start_line.path) if method == start_line.method else None
-            if target and self._take_headers(headers):
+            if (
+                target
+                and (target["name"] is None or target["name"] in kind.counts)
+                and self._take_headers(headers, method)
+            ):
                 self._start_line, self._all_headers, self._target, self._kind = start_line, headers, target, kind
                 self._connection.stream.is_background = False
                 self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
@@ -85,7 +89,7 @@ class ShortQuery(HTTPMessageDelegate):
         self._routed = Routes.start_request(self._routes, self._server_connection, self._connection)
         return self._routed.headers_received(start_line, headers)
 
-    def _take_headers(self, given: HTTPHeaders) -> bool:
+    def _take_headers(self, given: HTTPHeaders, method: str) -> bool:
         """Return whether the headers are ordinary ones, and announce a small body."""
         fields = list(given.get_all())
         headers = self._headers = dict(fields)  # Tornado's mapping raises and catches an error for each missing name
@@ -94,6 +98,8 @@ class ShortQuery(HTTPMessageDelegate):
         length = headers.get("Content-Length", "0")
         if not (length.isdecimal() and len(length) <= DIGITS_MAX and _HOST.fullmatch(headers.get("Host", ""))):
             return False
+        if method == "GET":
+            return length == "0"
         return int(length) <= min(ON_LOOP_BYTES, self._endpoint.config.body_bytes_max)
 
     def data_received(self, chunk: bytes) -> Awaitable[None] | None:
@@ -148,7 +154,7 @@ class ShortQuery(HTTPMessageDelegate):
             name, count = self._target.group("name", "count")
             return {**self._kind.counts, **({name: int(count)} if name else {}), "node_id": self._target[2]}
         is_msgpack = self._kind is QueryHandler and self._headers.get("Content-Type", "").startswith(MSGPACK)
-        return decoded_object(self._tried.body, is_msgpack)
+        return decoded_object(self._tried.body, is_msgpack, self._kind.takes)
 
     def _open_session(self) -> Session:
         """Return the session of the connection's last request if that came from the same client, or else a new one."""

@@ -72,6 +72,8 @@ class SyncFileHandler(_SyncHandler):
 class SyncChangeHandler(_SyncHandler):
     """Store the body as a file of a sync group, or delete one. ``create`` leaves an existing file as it is."""
 
+    takes = None
+
     async def post(self, group: str, folder: str, name: str, action: str) -> None:
         path, upload = f"{folder}/{name}", self.upload()
 

@@ -20,7 +20,7 @@ class BeginHandler(Handler):
     has_optional_body = True
 
     async def post(self) -> None:
-        body = await self.body() if self.received_bytes else {}
+        body = await self.body()
         isolation = body.get("isolation", "serializable")
         if not isinstance(isolation, str):
             raise RemoteProtocolError("`isolation` must be a string.")
@@ -37,7 +37,7 @@ class CommitHandler(Handler):
     has_optional_body = True
 
     async def post(self, name: str) -> None:
-        body = await self.body() if self.received_bytes else {}
+        body = await self.body()
         committed = await self.session.commit(Request(transaction=name, origin=origin_in(body)))
         self.answer({"status": "ok", "position": committed.position, "transaction": committed.transaction})
 
@@ -45,7 +45,10 @@ class CommitHandler(Handler):
 class RollbackHandler(Handler):
     """POST /api/v1/transactions/:name/rollback."""
 
+    has_optional_body = True
+
     async def post(self, name: str) -> None:
+        await self.body()
         self.session.rollback(name)
         self.answer({"status": "ok"})
 
@@ -54,7 +57,7 @@ def origin_in(body: dict[str, Any]) -> Origin | None:
     """Return what a request's field ``origin`` asks to record with a write."""
     if (given := body.get("origin")) is None:
         return None
-    if not isinstance(given, dict) or not given.keys() <= {"principal", "tool", "reason"}:
+    if not isinstance(given, dict):
         raise RemoteProtocolError("`origin` must be an object with `principal`, `tool` or `reason`.")
     return Origin(**given)
 

@@ -83,6 +83,7 @@ class WindowHandler(Handler):
     """Admits requests that come from the window's own page and carry its cookie."""
 
     is_background = needs_engine = True
+    texts = ("refresh",)
 
     def set_default_headers(self) -> None:
         self.set_header("Content-Security-Policy", POLICY)
@@ -127,6 +128,8 @@ class WindowHandler(Handler):
 class FileHandler(WindowHandler):
     """GET: the built files. They hold no data, and a browser that follows a link does not send the cookie yet."""
 
+    texts = None
+
     def authenticate(self) -> None:
         pass
 
@@ -151,6 +154,8 @@ def _compressed(body: bytes) -> bytes:
 
 class FeedHandler(WindowHandler):
     """GET ``api/feed?after=MARK``: waits until the database's mark is another one, and returns it."""
+
+    texts = ("after",)
 
     async def get(self) -> None:
         self.session.is_background = True

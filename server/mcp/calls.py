@@ -25,13 +25,14 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..fields import check_names
 from ..following import follow
 from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
 from .arguments import as_meant
-from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
+from .catalogue import LEARN, LEARNING_PROMPT, PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .forms import unlisted_inputs
 from .replies import ROOM, first_part, fits, fullest, model_value, shortened, without_replies
@@ -76,6 +77,7 @@ async def call(
     """
     arguments = as_meant(tool.input_schema, arguments, _may_name_default_space(session, tool))
     if tool is REMIND:
+        check_names(arguments, [parameter.name for parameter in remind.parameters], "argument")
         if isinstance(prompt := arguments.get("prompt"), str):
             arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt, "claude-code"))}
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
@@ -245,7 +247,9 @@ async def reminder(session: Session, operation: Operation[..., Any], inputs: Map
 
 async def prompt_text(session: Session, name: str, arguments: Mapping[str, str], place: Place) -> str:
     """Return the text of a prompt."""
-    if name != LEARNING_PROMPT["name"]:
+    prompt = LEARNING_PROMPT if name == LEARNING_PROMPT["name"] else PROMPT
+    check_names(arguments, [argument["name"] for argument in prompt["arguments"]], "argument")
+    if prompt is PROMPT:
         return await _context_text(session, arguments, place)
     given = {"again": arguments.get("again", "").lower() in ("yes", "true"), "project": arguments.get("project")}
     return await _batch(session, given, place, Origin(), is_retry=False)
@@ -294,9 +298,7 @@ def _notes(result: StatementResult) -> list[str]:
 
 def _query(arguments: Mapping[str, Any]) -> Work:
     inputs = QUERY.input_schema["properties"]
-    for name in arguments:
-        if name not in inputs:
-            raise ArgumentError(f"`query` takes no `{name}`.", hint=did_you_mean(name, inputs))
+    check_names(arguments, inputs, "argument")
     text, parameters = arguments.get("query"), arguments.get("parameters")
     if not isinstance(text, str):
         raise ArgumentError(f"`query` is needed: {inputs['query']['description']}")

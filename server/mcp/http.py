@@ -22,7 +22,7 @@ STEP_BYTES: Final = 1 << 16
 class McpHandler(Handler):
     """Every request on the MCP port. ``loaded`` gives the application once the SDK is imported."""
 
-    protocol = "mcp"
+    protocol, texts = "mcp", None
 
     def initialize(self, endpoint: Endpoint, loaded: Awaitable[HttpApp] | None = None) -> None:
         super().initialize(endpoint)

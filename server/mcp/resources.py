@@ -13,9 +13,11 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
+from ..fields import check_names
 from ..request import Request
 from ..session import Session, at_owner
 from .calls import guard, integer
+from .catalogue import GRAPH_TEMPLATES
 from .replies import first_part, json_text, model_value, shortened
 
 ROOM: Final = MCP_REPLY_BYTES - 500
@@ -26,6 +28,13 @@ _STALE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE EXISTS {{ (m)-[:{"|".join(RESTS_ON)}]->() }}
 CALL memory.inspect(m.id) YIELD memory RETURN max(memory.stale)"""
 """With ``get``, the query log would have the read twice."""
+
+
+def _parameters(uri: str) -> list[str]:
+    return [name for name, _ in parse_qsl(urlsplit(uri).query, keep_blank_values=True)]
+
+
+_PARAMETERS: Final = {urlsplit(template.uri).netloc: _parameters(template.uri) for template in GRAPH_TEMPLATES}
 
 
 async def read_resource(session: Session, uri: str) -> str:
@@ -47,6 +56,7 @@ async def _text(session: Session, uri: str) -> str:
     address = urlsplit(uri)
     if address.netloc != "memories":
         await guard(session)
+    check_names(_parameters(uri), _PARAMETERS.get(address.netloc, ("offset",)), "parameter")
     given = dict(parse_qsl(address.query))
     start = integer(given, "offset")
     match address.netloc, unquote(address.path.strip("/")):

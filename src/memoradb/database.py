@@ -24,7 +24,7 @@ from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS
 from memoradb.core.rng import Random, SystemRandom
-from memoradb.core.spaces import Spaces
+from memoradb.core.spaces import restriction
 from memoradb.core.tuning import is_tuning_allowed
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.options import Options
@@ -264,7 +264,7 @@ class Database(Imports, Exports, HasMemory):
         """
         from .restricted import RestrictedBackend
 
-        backend = RestrictedBackend(self, Spaces.of(spaces, read_spaces), self._interrupts)
+        backend = RestrictedBackend(self, restriction(spaces, read_spaces), self._interrupts)
         return Database(backend, self._path, self._settings)
 
     # --- change feed

@@ -61,6 +61,10 @@ class _RestoreOptions(_Options):
     salvage: bool = False
 
 
+OPTIONS: Final = {"create": _CreateOptions, "restore": _RestoreOptions, "verify": _Options, "list": _Options}
+"""The options of each procedure that has any."""
+
+
 def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) -> Iterator[Procedure]:
     """Yield the procedures of a database, given the offers of its running servers."""
 

@@ -186,7 +186,7 @@ class Exports:
         for module in ("pyarrow", "pyiceberg"):
             import_extra(module, "tables", "An export of tables")
         from memoradb.backup.location import locate
-        from memoradb.core.spaces import Spaces
+        from memoradb.core.spaces import restriction
         from memoradb.storage.erasure.receipts import latest
         from memoradb.storage.erasure.register import Copy, Kind
 
@@ -194,7 +194,7 @@ class Exports:
 
         if os.path.isabs(location := locate(directory)):
             self._outside(location)
-        scope = None if spaces is None else Spaces.of(spaces)
+        scope = None if spaces is None else restriction(spaces)
         now_ms = cast("Any", self).backend.clock.now_ns() // 1_000_000
         view = self._storage.snapshot()
         register = self._storage.purger.register

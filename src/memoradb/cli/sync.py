@@ -49,7 +49,13 @@ def _entering(command: Callable[..., None]) -> Any:
         click.option("--plain", is_flag=True, help="Let an encrypted store use a target without a key."),
         click.option("--name", help="What the other machines call this one. Defaults to the host name."),
         click.option("--key-file", metavar="FILE", help="A file with the key that encrypts the target. Keep it there."),
-        click.option("--space", "spaces", multiple=True, help="Sync only this space. May be repeated."),
+        click.option(
+            "--space",
+            "spaces",
+            multiple=True,
+            callback=lambda _context, _option, names: names or None,
+            help="Sync only this space. May be repeated.",
+        ),
         click.argument("target"),
     ):
         command = option(command)

@@ -11,6 +11,7 @@ import msgspec
 from msgspec import Struct
 
 from memoradb.core.serializable import SerializableStruct
+from memoradb.core.spaces import empty_restriction
 
 if TYPE_CHECKING:
     from memoradb.backup.target import Target
@@ -114,6 +115,8 @@ class Sync:
 
     def _enter(self, verb: str, target: Place, spaces: Sequence[str] | None, key_file: Any, **options: Any) -> Round:
         options["spaces"] = [spaces] if isinstance(spaces, str) else None if spaces is None else list(spaces)
+        if options["spaces"] == []:
+            raise empty_restriction()
         options["key_file"] = None if key_file is None else os.path.abspath(os.path.expanduser(key_file))
         return Round(**self._call(verb, self._address(target), options)[0])
 

@@ -264,7 +264,8 @@ def test_an_export_of_spaces_holds_nothing_of_the_others(db, tmp_path):
     assert (done.nodes, done.relationships) == (1, 0) and "secret" not in all_text(tmp_path).lower()
     db.execute("MATCH (n {text: 'hers'}) SET n.space = 'bo'")
     assert db.export_tables(tmp_path, spaces=["ada"]).nodes == 0 and "hers" not in all_text(tmp_path)
-    assert db.export_tables(tmp_path.parent / f"{tmp_path.name}-none", spaces=[]).nodes == 0
+    with pytest.raises(ArgumentError, match="restriction of spaces is empty"):
+        db.export_tables(tmp_path, spaces=[])
 
 
 def test_hidden_memories_and_restricted_callers_are_treated_as_by_other_exports(db, tmp_path):

@@ -197,6 +197,11 @@ def test_pipelined_requests_are_answered_in_order_wherever_their_bytes_are_split
         assert re.findall(rb'"rows":\[\[(\d+)', answers) == [b"%d" % number for number in range(30)]
 
 
-def test_an_unknown_field_is_not_blamed_for_another_fault(served: Served) -> None:
-    answer = served.query("RETURN 1 / 0", params={})
-    assert b"zero" in answer.body and b"no field" not in answer.body
+@pytest.mark.parametrize(
+    ("field", "value", "meant"),
+    [("transaction_id", "t", "transaction"), ("readOnly", True, "read_only"), ("asOf", 1, "as_of")],
+)
+def test_a_misspelt_field_is_refused_with_the_right_one(served: Served, field, value, meant) -> None:
+    answer = served.query("CREATE (:Misspelt)", **{field: value})
+    assert (answer.status, answer.json()["hint"]) == (400, f"Did you mean `{meant}`?")
+    assert not served.database.execute("MATCH (n:Misspelt) RETURN n").rows
