@@ -11,7 +11,7 @@ from weakref import WeakKeyDictionary
 import memoradb
 from bench.users.run import MESSAGES, messages, names
 
-from .servers import Memora
+from .servers import TOKEN, Memora
 from .workload import Client, Operation, Parameters
 
 CONTEXT: Final = Operation(50, "context")
@@ -46,5 +46,5 @@ class Chats:
                 return memory.add(turn["messages"], session="monday")
             return memory.context(turn["messages"][0]["content"], recent=True)
 
-        with memoradb.connect(self._server.url) as database:
+        with memoradb.connect(self._server.url, token=TOKEN) as database:
             yield ask

@@ -34,7 +34,7 @@ from bench.report import ROUNDS, alternate
 from bench.users.run import sentence
 
 from .load import Load
-from .servers import Memora, Meter, loaded, scratch, wait_until_idle
+from .servers import TOKEN, Memora, Meter, loaded, scratch, wait_until_idle
 from .workload import Client, Operation, Parameters
 
 PERSONS: Final = 200_000
@@ -67,7 +67,7 @@ def fill(server: Memora, persons: int, folder: Path) -> None:
     people = np.column_stack([np.arange(persons), rng.integers(18, 90, persons), rng.integers(500, size=persons)])
     texts = [sentence(words, 1_000) for _ in range(persons // 50)]
     points = list(enumerate(rng.normal(size=(persons // 10, DIMENSIONS)).tolist()))
-    with server.running(folder), memoradb.connect(server.url) as database:
+    with server.running(folder), memoradb.connect(server.url, token=TOKEN) as database:
         database.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.no IS UNIQUE")
         for clauses, rows in (
             ("CREATE (:P {no: row[0], age: row[1], city: 'city ' + toString(row[2])})", people.tolist()),

@@ -54,12 +54,17 @@ def loaded(original: Path, load: Callable[[Path], None]) -> Path:
     return original
 
 
+TOKEN: Final = "the token of a benchmark"
+"""Given in the environment, which the servers of all commits understand."""
+_SIGNED: Final = {"Authorization": f"Bearer {TOKEN}"}
+
+
 def fetch(connection: HTTPConnection, path: str, body: object = None) -> Any:
     """POST a body as JSON, or GET without one, and return the decoded answer."""
     if body is None:
-        connection.request("GET", path)
+        connection.request("GET", path, headers=_SIGNED)
     else:
-        connection.request("POST", path, json.dumps(body).encode())
+        connection.request("POST", path, json.dumps(body).encode(), _SIGNED)
     response = connection.getresponse()
     answer = json.load(response)
     if response.status >= 300:
@@ -159,7 +164,7 @@ class Memora(Server):
         self.name, self._workers = name, workers
         self.http_port, self._bolt_port = free_port(), free_port()
         self.url = f"memoradb://{HOST}:{self.port}"
-        self.environment["PYTHONPATH"] = str(source)
+        self.environment |= {"PYTHONPATH": str(source), "MEMORADB_TOKEN": TOKEN}
 
     def command(self, folder: Path) -> list[object]:
         ports = ["--wire-port", self.port, "--http-port", self.http_port, "--bolt-port", self._bolt_port]
@@ -206,7 +211,7 @@ class Memora(Server):
             finally:
                 self.retries.extend(attempts[1:])
 
-        with memoradb.connect(self.url) as database:
+        with memoradb.connect(self.url, token=TOKEN) as database:
             yield ask
 
     @contextmanager
@@ -231,5 +236,6 @@ class Memora(Server):
             return not is_retry
 
         logging.getLogger("neo4j.session").filters = [count_retry]  # the driver reports retries only in its log
-        with neo4j.GraphDatabase.driver(f"bolt://{HOST}:{self._bolt_port}", telemetry_disabled=True) as driver:
+        url = f"bolt://{HOST}:{self._bolt_port}"
+        with neo4j.GraphDatabase.driver(url, auth=("", TOKEN), telemetry_disabled=True) as driver:
             yield ask

@@ -84,7 +84,17 @@ class Server:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("MEMORADB_")}
         log = data.with_name("log")
         with log.open("wb") as errors:
-            command = [sys.executable, "-m", "memoradb", "serve", "--data", str(data), *ports, *self._options]
+            command = [
+                sys.executable,
+                "-m",
+                "memoradb",
+                "serve",
+                "--data",
+                str(data),
+                "--no-auth",
+                *ports,
+                *self._options,
+            ]
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, env=environment)
         assert self.process.stdout
         assert any(b"http://" in line for line in self.process.stdout), log.read_text()

@@ -1,6 +1,6 @@
 // Store and recall a memory, with types made from the server's own description:
 //   npm ci && curl -o openapi.json http://127.0.0.1:8080/api/v1/openapi.json && npm run types
-//   npm start http://127.0.0.1:8080
+//   MEMORADB_TOKEN=$(cat DIRECTORY/.owner-token) npm start http://127.0.0.1:8080
 import createClient from 'openapi-fetch';
 import type { paths } from './memoradb.js';
 

@@ -10,12 +10,14 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
 from tests.clients import share
+from tests.clients.examples import run_example
 from tests.ports import free_port
 
 PYTHON = os.environ.get("SERVER_PYTHON", sys.executable)
@@ -43,7 +45,7 @@ sys.addaudithook(refuse)"""
 
 @dataclass(frozen=True)
 class Server:
-    """A running server. It has no users, so it accepts any name and password."""
+    """A running server. With ``--no-auth`` and no users, it accepts any name and password."""
 
     url: str
     data: Path
@@ -68,11 +70,11 @@ class Server:
 
 
 @contextmanager
-def _serve(data: Path, run_log: Path | None, option: str = "--data") -> Iterator[Server]:
+def _serve(data: Path, run_log: Path | None, option: str = "--data", is_open: bool = True) -> Iterator[Server]:
     port, log = free_port(), data.with_suffix(".log")
     ports = ["--bolt-port", str(port), "--http-port", "0", "--wire-port", "0", "--mcp-port", "0"]
     program = ["-m", "memoradb"] if run_log is None else [Path(__file__).with_name("counting_server.py"), run_log]
-    command = [PYTHON, *program, "serve", option, data, *ports]
+    command = [PYTHON, *program, "serve", option, data, *ports, *["--no-auth"] * is_open]
     with (
         log.open("w") as errors,
         subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as process,
@@ -104,6 +106,13 @@ def empty_server(tmp_path: Path, run_log: Path | None) -> Iterator[Server]:
     """A server without data, for calls that read or delete every node."""
     with _serve(tmp_path / "empty", run_log) as server:
         yield server
+
+
+@pytest.fixture
+def run_on_default_server(tmp_path: Path):
+    """Return a function that runs the manual's example under a heading, on a server that asks for its owner's token."""
+    with _serve(tmp_path / "default", None, is_open=False) as server:
+        yield partial(run_example, url=server.url, MEMORADB_TOKEN=(server.data / ".owner-token").read_text().strip())
 
 
 @pytest.fixture

@@ -17,7 +17,6 @@ from graphiti_core.search.search_filters import ComparisonOperator, DateFilter, 
 from graphiti_core.utils.bulk_utils import RawEpisode
 from graphiti_core.utils.maintenance.graph_data_operations import clear_data
 
-from tests.clients.examples import run_example
 from tests.integrations.graphiti_kit.scripted import WHEN, say, scripted
 
 KIT = Path(__file__).parents[1] / "integrations" / "graphiti_kit"
@@ -40,8 +39,8 @@ async def facts(graphiti, query, **options):
     return [edge.fact for edge in await graphiti.search(query, **options)]
 
 
-def test_the_manuals_example_runs(empty_server):
-    run_example("Graphiti", empty_server.url, OPENAI_API_KEY="unused", GRAPHITI_TELEMETRY_ENABLED="false")
+def test_the_manuals_example_runs(run_on_default_server):
+    run_on_default_server("Graphiti", OPENAI_API_KEY="unused", GRAPHITI_TELEMETRY_ENABLED="false")
 
 
 def test_episodes_are_added_searched_and_removed_beside_memories(server):

@@ -19,8 +19,6 @@ from neo4j_graphrag.llm import LLMInterface, LLMResponse
 from neo4j_graphrag.message_history import Neo4jMessageHistory
 from neo4j_graphrag.schema import get_schema
 
-from tests.clients.examples import run_example
-
 FAILING = {"test_enhanced_schema_exception": "expects labels in the order of their first use; we sort them by name"}
 
 ADDRESS = """\
@@ -63,8 +61,8 @@ def driver(server):
         yield driver
 
 
-def test_the_manuals_example_runs(empty_server):
-    run_example("GraphRAG", empty_server.url)
+def test_the_manuals_example_runs(run_on_default_server):
+    run_on_default_server("GraphRAG")
 
 
 def test_a_graph_is_built_resolved_and_described_beside_memories(server, driver):

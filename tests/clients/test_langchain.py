@@ -11,8 +11,6 @@ from langchain_neo4j import GraphCypherQAChain, Neo4jChatMessageHistory, Neo4jGr
 from langchain_neo4j.graphs.graph_document import GraphDocument, Node, Relationship
 from langgraph.graph import START, MessagesState, StateGraph
 
-from tests.clients.examples import run_example
-
 EMBEDDER = DeterministicFakeEmbedding(size=24)
 FAILING = {
     "test_database_parameter": "creates a database, which needs `serve --databases`",
@@ -29,8 +27,8 @@ def login(server):
     return {"url": server.url, "username": server.auth[0], "password": server.auth[1]}
 
 
-def test_the_manuals_example_runs(empty_server):
-    run_example("LangChain", empty_server.url)
+def test_the_manuals_example_runs(run_on_default_server):
+    run_on_default_server("LangChain")
 
 
 @pytest.mark.parametrize("has_base_label", [False, True])

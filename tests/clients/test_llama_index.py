@@ -13,15 +13,13 @@ from llama_index.core.vector_stores import MetadataFilter, MetadataFilters, Vect
 from llama_index.graph_stores.neo4j import Neo4jGraphStore, Neo4jPropertyGraphStore
 from llama_index.vector_stores.neo4jvector import Neo4jVectorStore
 
-from tests.clients.examples import run_example
-
 
 def where(key, operator, value):
     return MetadataFilters(filters=[MetadataFilter(key=key, operator=operator, value=value)])
 
 
-def test_the_manuals_example_runs(empty_server):
-    run_example("LlamaIndex", empty_server.url)
+def test_the_manuals_example_runs(run_on_default_server):
+    run_on_default_server("LlamaIndex")
 
 
 def test_the_property_graph_store_works_beside_memories(server):

@@ -4,8 +4,6 @@ from datetime import UTC, datetime
 
 import pytest
 
-from tests.clients.examples import run_example
-
 neomodel = pytest.importorskip("neomodel", reason="needs the product: run `make test-clients`")
 
 FAILING = {
@@ -37,8 +35,8 @@ class Entity(neomodel.StructuredNode):
     said = neomodel.RelationshipTo(Memory, "ABOUT", model=Said)
 
 
-def test_the_manuals_example_runs(empty_server):
-    run_example("neomodel", empty_server.url)
+def test_the_manuals_example_runs(run_on_default_server):
+    run_on_default_server("neomodel")
 
 
 def test_models_with_our_labels_work_beside_memories(server):

@@ -10,6 +10,7 @@ Rules for page authors:
 - Rows are compared in any order unless the block has an ``ORDER BY``.
 - A page's ``python`` blocks share a namespace. Their output follows in a ``text`` block.
 - ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
+  Its token is in ``MEMORADB_TOKEN``, except that the sample is served without one, as by ``make run``.
   Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
 - A page that names ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
 - ``reembed english`` chooses a stand-in for that model, unless the run ``downloads``.
@@ -31,6 +32,7 @@ import os
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import sys
 import warnings
@@ -41,6 +43,7 @@ from importlib import import_module
 from pathlib import Path
 from types import TracebackType
 from typing import Any
+from unittest.mock import patch
 
 import memoradb
 from memoradb import Database, Result
@@ -104,7 +107,7 @@ class PageRun:
         self._server = ExitStack()
         self._database: Database | None = None
         self._directories = 0
-        self._compared = True
+        self._is_sample = False
 
     def __enter__(self) -> PageRun:
         return self
@@ -112,7 +115,7 @@ class PageRun:
     def __exit__(self, kind: type[BaseException] | None, value: object, traceback: TracebackType | None) -> None:
         self._end()
         for left_open in self._namespace.values():
-            if isinstance(left_open, Database):
+            if isinstance(left_open, Database | socket.socket | io.BufferedReader):
                 left_open.close()
 
     def _end(self) -> None:
@@ -132,11 +135,14 @@ class PageRun:
             if served:
                 from memoradb.server.app import running
                 from memoradb.server.config import ServerConfig
+                from memoradb.server.owner_token import ensure_token
 
                 if "mcp" in self._ports:
                     # Import before the server thread does, or an example could see a partly imported SDK.
                     import_module("memoradb.server.mcp.app")
-                config = ServerConfig(**{f"{name}_port": self._ports.get(name, 0) for name in PORTS})
+                token = None if self._is_sample else ensure_token(str(data))
+                self._server.enter_context(patch.dict(os.environ, {"MEMORADB_TOKEN": token} if token else {}))
+                config = ServerConfig(token=token, **{f"{name}_port": self._ports.get(name, 0) for name in PORTS})
                 self._server.enter_context(running(self._database, config))
         return self._database
 
@@ -152,14 +158,14 @@ class PageRun:
             case "memql":
                 return self._memql(block)
             case "python":
-                return Outcome(self._as_written(self._python(block)), compared=self._compared)
+                return Outcome(self._as_written(self._python(block)), compared=not self._is_sample)
             case _:
-                return Outcome(self._as_written(self._bash(block)), compared=self._compared)
+                return Outcome(self._as_written(self._bash(block)), compared=not self._is_sample)
 
     def _begin(self, name: str) -> None:
         self._end()
         self._parameters = {}
-        self._compared = name != "sample"
+        self._is_sample = name == "sample"
         match name:
             case "empty":
                 pass
@@ -195,7 +201,7 @@ class PageRun:
             raise ExampleError("the example runs, though the page says that it fails")
         answers = any(r.columns or r.summary.plan is not None for r in results)
         ordered = "ORDER BY" in block.text.upper() or any(r.summary.plan is not None for r in results)
-        return Outcome("\n\n".join(t for t in map(result_text, results) if t), answers, ordered, self._compared)
+        return Outcome("\n\n".join(t for t in map(result_text, results) if t), answers, ordered, not self._is_sample)
 
     # --- python
 
@@ -304,7 +310,7 @@ def _curl(words: list[str], directory: Path) -> str:
                     body = (directory / body[1:]).read_text("utf-8")
             case "-H":
                 name, _, value = next(rest).partition(":")
-                headers[name] = value.strip()
+                headers[name] = os.path.expandvars(value.strip())
             case _ if word.startswith("-"):
                 raise ExampleError(f"the runner does not know curl {word}")
             case _:

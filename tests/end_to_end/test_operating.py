@@ -49,7 +49,7 @@ def test_a_server_reports_recovery_and_the_loss_of_its_directory(tmp_path: Path,
     with memoradb.open(tmp_path / "original") as database:
         database.execute("CREATE (:A)")
         copy_as_if_killed(tmp_path / "original", data)
-    with memoradb.open(data) if proxies else nullcontext(), served(data, ports) as server:
+    with memoradb.open(data) if proxies else nullcontext(), served(data, ports, "--no-auth") as server:
         assert ("Recovering: 100 %" in server.output) != proxies
         shutil.rmtree(data)
         assert (status(ports, "health"), status(ports, "metrics")) == (503, 200)

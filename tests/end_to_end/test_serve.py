@@ -65,7 +65,7 @@ def test_it_says_what_it_serves_where_and_to_whom(tmp_path: Path) -> None:
         assert f"memoradb://127.0.0.1:{ports.wire}" in server.output
         assert f"http://127.0.0.1:{ports.mcp}/mcp" in server.output
         assert f"bolt://127.0.0.1:{ports.bolt}" in server.output
-        assert "Authentication is off: only this machine can connect." in server.output
+        assert "Authentication is on." in server.output
 
 
 def test_http_answers_before_mcp_has_loaded(tmp_path: Path) -> None:
@@ -171,7 +171,7 @@ def test_a_signal_ends_it_in_order(tmp_path: Path, number: signal.Signals) -> No
 
 def test_a_second_signal_ends_it_at_once_though_a_statement_runs(tmp_path: Path) -> None:
     ports = Ports()
-    with served(tmp_path / "data", ports) as server:
+    with served(tmp_path / "data", ports, "--no-auth") as server:
 
         def ask() -> None:
             with pytest.raises(memoradb.MemoraDBError), memoradb.connect(ports.wire_url) as client:

@@ -4,4 +4,15 @@ A key has the page, and the line of the example's opening fence in ``git show LA
 line of the changelog that gives the upgrade step.
 """
 
-BROKEN: dict[tuple[str, int], str] = {}
+_NEEDS_TOKEN = "Give other clients the token"
+
+BROKEN: dict[tuple[str, int], str] = {
+    ("docs/operations/bolt.md", 6): _NEEDS_TOKEN,
+    ("docs/operations/http-api.md", 17): _NEEDS_TOKEN,
+    ("docs/operations/http-api.md", 64): _NEEDS_TOKEN,
+    ("docs/operations/http-api.md", 105): _NEEDS_TOKEN,
+    ("docs/operations/http-api.md", 170): _NEEDS_TOKEN,
+    ("docs/operations/mcp.md", 121): _NEEDS_TOKEN,
+    ("docs/operations/wire-protocol.md", 15): _NEEDS_TOKEN,
+    ("docs/operations/wire-protocol.md", 76): _NEEDS_TOKEN,
+}
