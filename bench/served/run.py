@@ -81,20 +81,11 @@ class Server:
         with socket.create_server((HOST, 0)) as free:
             self.port = free.getsockname()[1]
         ports = ["--host", HOST, "--http-port", str(self.port), "--wire-port", "0", "--mcp-port", "0"]
+        options = ["--no-auth", *ports, *self._options]
         environment = {name: value for name, value in os.environ.items() if not name.startswith("MEMORADB_")}
         log = data.with_name("log")
         with log.open("wb") as errors:
-            command = [
-                sys.executable,
-                "-m",
-                "memoradb",
-                "serve",
-                "--data",
-                str(data),
-                "--no-auth",
-                *ports,
-                *self._options,
-            ]
+            command = [sys.executable, "-m", "memoradb", "serve", "--data", str(data), *options]
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, env=environment)
         assert self.process.stdout
         assert any(b"http://" in line for line in self.process.stdout), log.read_text()
