@@ -28,6 +28,9 @@ from memoradb.cluster.local import PATIENCE_SECONDS, free_port, wait_for
 from .workload import DIMENSIONS, LABELS, Client, Graph, Operation, Parameters
 
 HOST: Final = "127.0.0.1"
+TOKEN: Final = "the token of a benchmark"
+"""Given in the environment, which the servers of all commits understand."""
+_SIGNED: Final = {"Authorization": f"Bearer {TOKEN}"}
 
 Connect = Callable[[], AbstractContextManager[Client]]
 
@@ -52,11 +55,6 @@ def loaded(original: Path, load: Callable[[Path], None]) -> Path:
         load(unfinished)
         unfinished.rename(original)
     return original
-
-
-TOKEN: Final = "the token of a benchmark"
-"""Given in the environment, which the servers of all commits understand."""
-_SIGNED: Final = {"Authorization": f"Bearer {TOKEN}"}
 
 
 def fetch(connection: HTTPConnection, path: str, body: object = None) -> Any:
