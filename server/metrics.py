@@ -31,7 +31,7 @@ BEHIND_SECONDS: Final = 5.0
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
     r"|store_(requests.*|time_ms|takeovers)|fleet_(forwarded|retries)|databases_(fenced|handed_over)"
-    r"|log_lines_dropped|plans_compiled|compiled_runs.*"
+    r"|cluster_catch_ups|log_lines_dropped|plans_compiled|compiled_runs.*"
     r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|databases_dropped|quota_refusals"
 )
 """The names of the metrics that only grow. All others are gauges."""

@@ -51,6 +51,7 @@ HELP: Final = {
     "store_waiting_seconds": "Age of the oldest request that the object store has not answered",
     "model_failing": "1 if a model cannot be loaded, or its last use in an open database failed, else 0",
     "cache_failing": "1 if the cache's disk fails or hangs, else 0",
+    "cluster_catch_ups": "Requests that waited until this member was known to be up to date",
     "fleet_members": "Servers that this one knows, including itself",
     "fleet_members_suspect": "Servers that have missed a probe",
     "fleet_members_drained": "Servers that are drained, by an operator or by themselves",
