@@ -72,9 +72,9 @@ class Identity(Struct, frozen=True):
 
     @property
     def home(self) -> str | None:
-        """The database for requests that name none."""
+        """The database for requests that name none. If it was dropped, they are refused, and do not go to another."""
         databases = self.token and self.token.databases
-        return databases[0] if databases else self.user and self.user.home
+        return databases[0].partition("~")[0] if databases else self.user and self.user.home
 
 
 Secret: TypeAlias = str | Password | Identity | None

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import re
+from contextlib import suppress
 from functools import partial
 from typing import Final, cast
 
 from memoradb.core.caller import Action, Caller, Need
-from memoradb.core.errors import ConfigurationError, OutcomeUnknown
+from memoradb.core.errors import ConfigurationError, MemoraDBError, OutcomeUnknown
 from memoradb.core.outcomes import COMMITTED
 from memoradb.core.temporal import from_python
 from memoradb.memql.administration.statements import ALIAS, databases_table, on_empty_graph, table
@@ -20,6 +21,7 @@ from memoradb.memql.syntax.parser import parse
 from .databases import Databases, not_found
 from .endpoint import Endpoint
 from .grace import Dropped, Grace, not_kept
+from .options import DEFAULT_OPTIONS
 from .request import Request
 from .session import Session, at_owner
 
@@ -34,7 +36,7 @@ def offer_statements(system: Endpoint, databases: Databases) -> None:
     )
     system.statements.update(
         restore_database=_restore,
-        drop_dropped=partial(_destroy, databases.grace),
+        drop_dropped=partial(_destroy, databases),
         show_dropped=partial(_show_dropped, databases.grace),
     )
 
@@ -69,12 +71,21 @@ async def _change(session: Session, command: Command, request: Request) -> State
         await session.ask_owner(_apply, "drop_database", name, options=options, writes=True, about=name)
     arguments = (command.kind, name, "destroys" in command.fields)
     (has_changed,) = await session.ask_owner(_apply, *arguments, options=options, writes=True, about=name)
+    if command.kind == "drop_database" or "replaces" in command.fields:
+        await _learn_rights(session)
     if command.kind == "drop_database":
         if not has_changed and "if_exists" not in command.fields:
             raise not_found(name)
     elif not has_changed and "if_not_exists" not in command.fields:
         raise _exists(name, "Add IF NOT EXISTS to accept that.")
     return table(command)
+
+
+async def _learn_rights(session: Session) -> None:
+    """Make a fleet's server enforce what it is about to confirm: the database's owner has moved its grants."""
+    if session.server.route_to is not None:
+        with suppress(MemoraDBError):  # it then learns of that as the other servers do
+            await session.server.route.freshen(DEFAULT_OPTIONS, session.task())
 
 
 def _exists(name: str, hint: str) -> ConfigurationError:
@@ -102,6 +113,7 @@ async def _restore(session: Session, command: Command, request: Request) -> Stat
     (is_back,) = await session.ask_owner(_bring_back, name, dropped, options=options, writes=True, about=name)
     if not is_back:
         raise _exists(name, "Bring the dropped one back under another name, or drop this one first.")
+    await _learn_rights(session)
     return table(command)
 
 
@@ -111,10 +123,10 @@ async def _bring_back(session: Session, name: str, dropped: str) -> list[bool]:
     return [await cast(Databases, session.server.databases).restore(name, dropped)]
 
 
-async def _destroy(grace: Grace, session: Session, command: Command, request: Request) -> StatementResult:
+async def _destroy(databases: Databases, session: Session, command: Command, request: Request) -> StatementResult:
     _check_may_change(session, request)
     name = command.fields["name"]
-    if not await session.call(partial(grace.destroy, name)) and "if_exists" not in command.fields:
+    if not await databases.destroy(name) and "if_exists" not in command.fields:
         raise not_kept(name)
     return table(command)
 

@@ -14,7 +14,7 @@ import re
 import secrets
 import shutil
 from collections.abc import AsyncGenerator, Callable, Coroutine
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -30,6 +30,7 @@ from memoradb.storage.erasure.register import Kind, Register
 from memoradb.storage.memory_limit import MemoryTotal
 from memoradb.storage.opening.directory import read_identity
 
+from .dropped_rights import DroppedRights
 from .due_times import DueStore, DueTimes
 from .endpoint import POLL_SECONDS, Endpoint
 from .grace import Grace, GraceStore
@@ -207,6 +208,7 @@ class Databases:
         """The database that only ``visit`` wants open. It has a place of its own."""
         self._opened = self._dropped = self._open_failures = self._handed_over = 0
         self.grace = Grace(store, grace_days, system.core.database.query_engine.clock)
+        self._rights = DroppedRights(system)
         self._due_times = DueTimes(store, system.core.database.query_engine.clock)
         self.retaining = Retaining(self, self._due_times)
         self._background: list[asyncio.Task[None]] = []
@@ -219,7 +221,7 @@ class Databases:
         """Begin to destroy the dropped databases whose grace ends, and to apply the rules of the closed ones."""
 
         async def expire() -> None:
-            while await asyncio.to_thread(self.grace.expire):
+            while await self.expire():
                 await asyncio.sleep(REVIEW_SECONDS)
 
         async def retain() -> None:
@@ -228,6 +230,13 @@ class Databases:
                 await self.retaining.review()
 
         self._background = [asyncio.create_task(expire()), asyncio.create_task(retain())]
+
+    async def expire(self) -> bool:
+        """Destroy the dropped databases whose time is over, with their rights. Return whether to look again."""
+        may_have_more = await asyncio.to_thread(self.grace.expire)
+        # A drop without grace that is under way may still fail, and need its rights.
+        await self._forget(lambda id: self.grace.has_ended(id) and id.partition("~")[0] not in self._changing)
+        return may_have_more
 
     def names(self, only: str | None = None) -> list[str]:
         """List the databases, or ``only`` that one if it exists. It reads the store, so call it in a worker."""
@@ -331,27 +340,32 @@ class Databases:
         return name not in self._open and await asyncio.shield(self._change(name, self._opening(name, create=True)))
 
     async def restore(self, name: str, dropped: str) -> bool:
-        """Create a database from a dropped one, given by its name or id. Return False if it exists."""
+        """Create a database from a dropped one, given by its name or id. Return False if it exists.
 
-        def restore() -> bool:
-            return not self.store.exists(name) and self.grace.restore(dropped, name)
-
+        The grants and tokens of the dropped one then hold for it.
+        """
         check_name(name)
         await self._settled(name)
         self.retaining.check_soon(name)
-        return name not in self._open and await asyncio.shield(self._change(name, asyncio.to_thread(restore)))
+        return name not in self._open and await asyncio.shield(self._change(name, self._restoring(name, dropped)))
 
     async def drop(self, name: str, destroys: bool = False) -> bool:
         """Cancel a database's requests, roll back its transactions and delete it. Return False if there is none.
 
-        With ``destroys``, it gets no days of grace.
+        Its grants and tokens end. With ``destroys``, it gets no days of grace.
         """
         check_name(name)
         if name == SYSTEM:
             raise ConfigurationError("The database `system` holds the users and tokens, and cannot be dropped.")
         await self._settled(name)
-        keep_as = None if destroys else self.grace.new_id(name)
-        return await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None), keep_as)))
+        days = 0 if destroys else self.grace.days_in_force
+        return await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None), days)))
+
+    async def destroy(self, dropped: str) -> bool:
+        """Delete the dropped databases with a name or an id, and their rights. Return whether there were any."""
+        ids = await asyncio.to_thread(self.grace.destroy, dropped)
+        await self._forget(ids.__contains__)
+        return bool(ids)
 
     def hand_over(self, name: str, grace_seconds: float) -> asyncio.Task[None] | None:
         """Begin to close a database if it is open, like ``Endpoint.drain``. The next request opens it again."""
@@ -494,23 +508,53 @@ class Databases:
             self._places -= 1
             self.retaining.check_soon(endpoint.name)
 
-    async def _dropping(self, name: str, found: _Open | None, keep_as: str | None) -> bool:
+    async def _dropping(self, name: str, found: _Open | None, days: int) -> bool:
+        id = self.grace.new_id(name, days)
         exists = found is not None or await asyncio.to_thread(self.store.exists, name)
         if found is not None:
             found.endpoint.is_dropped = True
             found.endpoint.core.database.storage.memory.join(MemoryTotal())
             await self._closing(found.endpoint)
         try:
-            await asyncio.to_thread(self._drop_stored, name, exists, keep_as)
+            if exists:  # the rights go first, so that no crash leaves them to the next database of this name
+                await self._rights.move(name, id)
+            await asyncio.to_thread(self._drop_stored, name, exists, id if days else None)
+        except MemoraDBError:
+            with suppress(MemoraDBError):  # the first error tells why
+                if exists and await asyncio.to_thread(self.store.exists, name):
+                    await self._rights.move(id, name)
+            raise
         finally:
             self.on_drop()
         self._dropped += exists
-        if exists and keep_as:
+        if exists and days:
             self.grace.count += 1
-            _log.warning("`%s` is dropped, and can be brought back for %d days.", name, self.grace.days_in_force)
+            _log.warning("`%s` is dropped, and can be brought back for %d days.", name, days)
         elif exists:
+            await self._forget(lambda other: other == id)
             _log.warning("`%s` is dropped for good.", name)
         return exists
+
+    async def _restoring(self, name: str, dropped: str) -> bool:
+        if await asyncio.to_thread(self.store.exists, name):
+            return False
+        id = await asyncio.to_thread(self.grace.id_of, dropped)
+        # In this order, no crash leaves a database more open than it was.
+        await self._rights.move(id, name, only_denials=True)
+        if not await asyncio.to_thread(self.grace.restore, id, name):
+            return False
+        try:
+            await self._rights.move(id, name)
+        except MemoraDBError as error:
+            message = f"`{name}` is back, but its grants and tokens may not be: {error.message}"
+            raise ConfigurationError(message, hint="Compare SHOW PRIVILEGES, and grant them again.") from error
+        return True
+
+    async def _forget(self, is_gone: Callable[[str], bool]) -> None:
+        try:
+            await self._rights.forget(is_gone)
+        except MemoraDBError as error:  # they give access to nothing
+            _log.warning("The grants and tokens of a dropped database are still listed: %s", error.message)
 
     def _drop_stored(self, name: str, exists: bool, keep_as: str | None = None) -> None:
         """Delete a closed database with its sync files. If it does not exist, version 0.2.0 may have left those."""

@@ -16,6 +16,7 @@ from memoradb.storage.erasure.register import Copy, Kind
 
 _ID: Final = re.compile(r"(.+)~(\d{1,17})~(\d{1,4})d")
 """The name, the time of the drop in microseconds, and the days. No name has a tilde."""
+_DAY_US: Final = 86_400 * 10**6
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _log = logging.getLogger("memoradb.server")
 
@@ -60,10 +61,14 @@ class Grace:
         """The days that a database gets if it is dropped now."""
         return max(self.days, self.days_elsewhere)
 
-    def new_id(self, name: str) -> str | None:
-        """Return the id under which to keep a database that is dropped now, or None if there is no grace."""
-        days = self.days_in_force
-        return f"{name}~{self.clock.now_ns() // 1000}~{days}d" if days else None
+    def new_id(self, name: str, days: int) -> str:
+        """Return the id of a database that is dropped now."""
+        return f"{name}~{self.clock.now_ns() // 1000}~{days}d"
+
+    def has_ended(self, id: str) -> bool:
+        """Return whether the days of grace in an id are over."""
+        match = _ID.fullmatch(id)
+        return match is not None and (int(match[2]) + int(match[3]) * _DAY_US) * 1000 <= self.clock.now_ns()
 
     def find(self, wanted: str | None = None) -> list[Dropped]:
         """List all, or those with a name or an id, by name and age."""
@@ -74,23 +79,27 @@ class Grace:
         self.count = len(found)
         return sorted(dropped for dropped in found if wanted in (None, dropped.name, dropped.id))
 
-    def restore(self, wanted: str, name: str) -> bool:
-        """Bring a database back as ``name``. Return False if that exists."""
+    def id_of(self, wanted: str) -> str:
+        """Return the id of the only one with a name or an id."""
         found = self.find(wanted)
         if not found:
             raise not_kept(wanted)
         if len(found) > 1:
             hint = f"Name one by its id. The oldest is `{found[0].id}`, and SHOW DROPPED DATABASES lists all."
             raise ConfigurationError(f"{len(found)} dropped databases had the name `{wanted}`.", hint=hint)
-        is_restored = self._store.restore(found[0].id, name)
+        return found[0].id
+
+    def restore(self, id: str, name: str) -> bool:
+        """Bring a database back as ``name``. Return False if that exists."""
+        is_restored = self._store.restore(id, name)
         self.count -= is_restored
         return is_restored
 
-    def destroy(self, wanted: str) -> bool:
-        """Delete those with a name or an id, and return whether there were any."""
+    def destroy(self, wanted: str) -> list[str]:
+        """Delete those with a name or an id, and return their ids."""
         for dropped in (found := self.find(wanted)):
             self._destroy(dropped)
-        return bool(found)
+        return [dropped.id for dropped in found]
 
     def _destroy(self, dropped: Dropped) -> None:
         self._store.destroy(dropped.id)
@@ -99,10 +108,9 @@ class Grace:
 
     def expire(self) -> bool:
         """Delete those whose time is over, and log a failure. Return whether a later call may have work."""
-        now = _EPOCH + timedelta(microseconds=self.clock.now_ns() // 1000)
         try:
             for dropped in self.find():
-                if dropped.expires <= now:
+                if self.has_ended(dropped.id):
                     self._destroy(dropped)
         except MemoraDBError as error:
             _log.warning("Dropped databases cannot be checked or destroyed: %s", error.message)

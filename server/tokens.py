@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
@@ -129,6 +129,30 @@ def revoke_token(directory: str, name: str) -> None:
         raise ConfigurationError(f"There is no token named `{name}`.", hint=hint)
     with _changing(directory) as tokens:
         tokens.pop(name, None)
+
+
+def rename_database(directory: str, old: str, new: str) -> None:
+    """Limit the tokens for one database to another instead."""
+
+    def renamed(token: Token) -> Token:
+        names = token.databases and tuple(new if name.lower() == old else name for name in token.databases)
+        return msgspec.structs.replace(token, databases=names)
+
+    if any(renamed(token) != token for token in read_tokens(directory)):  # a new file would turn authentication on
+        with _changing(directory) as tokens:
+            tokens.update({name: renamed(token) for name, token in tokens.items()})
+
+
+def forget_databases(directory: str, is_gone: Callable[[str], bool]) -> None:
+    """Revoke the tokens whose databases are all gone."""
+
+    def is_useless(token: Token) -> bool:
+        return bool(token.databases) and all(map(is_gone, token.databases or ()))
+
+    if any(map(is_useless, read_tokens(directory))):
+        with _changing(directory) as tokens:
+            for token in list(filter(is_useless, tokens.values())):
+                del tokens[token.name]
 
 
 @contextmanager

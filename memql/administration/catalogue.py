@@ -31,6 +31,11 @@ ONLY_DATABASE: Final = ""
 ADMIN, ARCHITECT, PUBLIC = "admin", "architect", "PUBLIC"
 
 
+def is_dropped(database: str) -> bool:
+    """Return whether a grant or a token names the id of a dropped database, which is its name, a tilde and more."""
+    return "~" in database
+
+
 class Token(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A token's identity and limits, without its secret. ``created`` is in ISO 8601, and None means no limit."""
 
@@ -96,7 +101,10 @@ class Rights(Struct, frozen=True):
         if token.metrics_only:
             return refused(f"The token `{token.name}` may only read the metrics.")
         if token.databases is not None and database.lower() not in map(str.lower, token.databases):
-            return refused(f"The token `{token.name}` has no access to this database.")
+            ended = any(name.startswith(f"{database.lower()}~") for name in token.databases)
+            return refused(
+                f"The token `{token.name}` has no access to this database.{' It was for a dropped one.' * ended}"
+            )
         spaces = narrowed(self.spaces, None if token.spaces is None else Spaces.of(token.spaces, token.read_spaces))
         lacks = self.lacks if token.spaces is token.databases is None else self.lacks | Need.ADMIN
         is_read_only = self.is_read_only or token.read_only or (spaces is not None and spaces.write == NONE)
