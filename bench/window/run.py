@@ -185,7 +185,8 @@ def others(browser: Browser, server: Server, twin: Server, link: str, memories: 
         page.goto(link)
         page.wait_for_timeout(1_000)  # so that the first view's requests do not count as the first click's
         steps = record(page, server, clients["recall"])
-        path, cookie = urlsplit(page.url).path, "{name}={value}".format(**page.context.cookies()[0])
+        path = urlsplit(page.url).path
+        cookie = "; ".join("{name}={value}".format(**one) for one in page.context.cookies(page.url))
     visits = {"quiet": None, "ten windows": server, "ten windows of another server": twin}
     waits: dict[tuple[str, str], list[float]] = {(visit, who): [] for visit in visits for who in clients}
     own: dict[str, list[float]] = {kind: [] for kind in TARGETS_MS}

@@ -2,7 +2,7 @@
 
 Start with ``query``. The other endpoints are in ``transactions``, ``changes``, ``memory``, ``items`` and ``admin``;
 ``home`` is the page at ``/``, and ``window`` and ``window_store`` serve the web page for people.
-``sign_in`` and ``window_sessions`` let a browser in.
+``sign_in`` and ``window_sessions`` let a browser in, and ``window_account`` tells it who and where it is.
 All derive from the handler in ``base``; ``short_query`` answers short statements without one.
 ``errors`` encodes failures. ``console`` and ``console_results`` serve the window's console. ``cluster`` operates a
 cluster, and ``backup`` the server's backup. ``openapi`` describes all routes, with the bodies in ``shapes``.

@@ -38,17 +38,17 @@ _OPTIONS: Final = tuple(HEADERS[name] for name in RequestOptions.__struct_fields
 _OURS: Final = "Memoradb"
 """The start of our headers' names, in the case that Tornado gives them."""
 _RELAYED: Final = frozenset(("Host", "Accept", "Content-Type"))
-_PREFIX: Final = re.compile(r"/db/([^/]+)")
+_PREFIX: Final = re.compile(r"(/window/\w+|)/db/([^/]+)")
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 
 
 class Routes(Application):
-    """Serves every route also below ``/db/NAME``."""
+    """Serves every route also below ``/db/NAME``. In the window's paths, that follows ``/window/PLACE``."""
 
     def find_handler(self, request: HTTPServerRequest, **kwargs: Any) -> Any:
         if found := _PREFIX.match(request.path):
-            request.path = request.path[found.end() :] or "/"
-            vars(request)["database"] = unquote(found[1])
+            request.path = found[1] + request.path[found.end() :] or "/"
+            vars(request)["database"] = unquote(found[2])
         return super().find_handler(request, **kwargs)
 
 

@@ -31,7 +31,6 @@ class Form(Struct):
     """What the sign-in form shows. It never repeats a password or a token."""
 
     user: str = ""
-    database_name: str = ""
     problem: str = ""
     asks_new_password: bool = False
 
@@ -52,19 +51,18 @@ class HomeHandler(Handler):
         token = self.get_query_argument("token", "")
         if opens(self.endpoint, token):
             return token
-        has_database = self.endpoint.databases is None or self.database_name
-        if has_database and self.accepts("text/html") and not self.endpoint.authority.required:
+        if self.accepts("text/html") and not self.endpoint.authority.required:
             return ANONYMOUS
         return None
 
     async def get(self) -> None:
         if cookie := self._window_cookie():
-            lead_to_window(self, cookie, self.database_name)
+            lead_to_window(self, cookie)
         elif hasattr(self, "session") and self.session.has_database:
             send_page(self, held=await self.session.perform(contents))
         else:
             problem = "The link's token is wrong or no longer valid." if self.get_query_argument("token", "") else ""
-            send_page(self, form=Form(database_name=self.database_name, problem=problem))
+            send_page(self, form=Form(problem=problem))
 
 
 def send_page(handler: Handler, *, held: Contents | None = None, form: Form | None = None, status: int = 200) -> None:
@@ -73,13 +71,13 @@ def send_page(handler: Handler, *, held: Contents | None = None, form: Form | No
     page = _template().generate(
         version="" if handler.is_stranger else __version__,
         url=handler.base_url + handler.prefix,
+        prefix=handler.prefix,
         contents=held,
         shown=NAMES_MAX,
         form=form,
         takes_owner_token=endpoint.is_owner_token(endpoint.config.token or ""),
         has_users=bool(endpoint.authority.catalogue.users),
         needs_credential=endpoint.authority.required,
-        has_databases=endpoint.databases is not None,
     )
     handler.set_header("Content-Security-Policy", _POLICY)
     handler.send_bytes(page, "text/html; charset=utf-8", status)

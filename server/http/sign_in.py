@@ -5,18 +5,20 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import parse_qsl
 
-from memoradb.core.errors import ArgumentError, AuthenticationError, MemoraDBError
+from memoradb.core.errors import AuthenticationError, MemoraDBError
 
 from ..authority import Identity, Password, Secret
+from ..fields import check_names
 from ..request import Request
 from ..session import WINDOW, Session
 from .errors import status_of
 from .home import Form, send_page
-from .window import ANONYMOUS, COOKIE, WindowHandler, lead_to_window, opens
+from .window import ANONYMOUS, COOKIE, WindowHandler, browser_cookie, browser_of, lead_to_window, opens
 
 FORM_BYTES_MAX: Final = 64 * 1024
 """Size of a form, which an unauthenticated client may send. It holds any token that fits into a header."""
 
+_FIELDS: Final = ("user", "password", "new_password", "token")
 _CHANGE_PASSWORD: Final = "ALTER CURRENT USER SET PASSWORD FROM $old TO $new"
 
 
@@ -30,30 +32,27 @@ class SignInHandler(WindowHandler):
         self.expect_body(FORM_BYTES_MAX)
 
     async def get(self) -> None:
-        send_page(self, form=Form(database_name=self.database_name))
+        send_page(self, form=Form())
 
     async def post(self) -> None:
         fields = dict(parse_qsl(bytes(self.upload().take()).decode(errors="replace")))
-        form = Form(user=fields.get("user", ""), database_name=fields.get("database", self.database_name))
+        form = Form(user=fields.get("user", ""))
         token = fields.get("token", "").strip()
         try:
+            check_names(fields, _FIELDS)
             if not self.endpoint.authority.required:
                 secret = ANONYMOUS
             elif token:
                 secret = await self._check_token(token)
             else:
                 secret = await self._check_password(form, fields.get("password", ""), fields.get("new_password"))
-            await self._check_database(secret, form.database_name)
+            self._check_access(secret)
         except MemoraDBError as error:
             form.problem = f"{error.message} {error.hint or ''}".strip()
             send_page(self, form=form, status=403 if isinstance(error, AuthenticationError) else status_of(error))
             return
-        if isinstance(secret, Identity):
-            assert secret.user is not None
-            # The salted hash gives a user the same path at each sign-in, under which the browser keeps saved queries.
-            lead_to_window(self, self.browsers.begin(secret), form.database_name, seed=token or secret.user.password)
-        else:
-            lead_to_window(self, str(secret), form.database_name)
+        assert isinstance(secret, str | Identity)
+        lead_to_window(self, secret)
 
     async def _check_token(self, token: str) -> Secret:
         secret = await self.endpoint.authority.login(token, self.address)
@@ -79,23 +78,21 @@ class SignInHandler(WindowHandler):
         form.asks_new_password = False
         return await authority.login(Password(form.user, new_password), self.address)
 
-    async def _check_database(self, secret: Secret, name: str) -> None:
-        """Raise unless the caller can use the database, so that the reason appears beside the form."""
-        self.session = Session(self.endpoint, WINDOW, secret=secret, address=self.address, database=name)
-        await self.session.enter()
-        if self.session.absence:
-            raise self.session.absence
-        if not self.session.has_database:
-            raise ArgumentError("This server has several databases.", hint="Enter the name of one.")
+    def _check_access(self, secret: Secret) -> None:
+        """Raise unless the caller can use the server's only database. With several, the web UI offers the others."""
+        if self.endpoint.databases is None:
+            Session(self.endpoint, WINDOW, secret=secret, address=self.address, database=self.database_name)
 
 
 class SignOutHandler(WindowHandler):
-    """POST ``sign-out``: ends the browser's session and deletes its cookie. A token stays valid."""
+    """POST ``sign-out``: ends all sign-ins of the browser and deletes its cookies. A token itself stays valid."""
 
     def authenticate(self) -> None:
         pass  # a user who has lost access can still sign out
 
     async def post(self) -> None:
-        self.browsers.end(self.cookie)
-        self.clear_cookie(COOKIE, path=self.prefix + self.request.path.removesuffix("sign-out"))
+        if browser := browser_of(self):
+            self.browsers.end(browser)
+        self.clear_cookie(COOKIE, path=self.request.path.removesuffix("sign-out"))
+        self.clear_cookie(browser_cookie(self.request.host))
         self.answer({})

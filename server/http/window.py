@@ -2,7 +2,10 @@
 
 ``/?token=...`` and the form of ``sign_in`` put a credential in a cookie and lead here. Browsers send a host's cookies
 to all of its ports, so the cookie is limited to a path that other local programs cannot guess: PLACE is derived from a
-secret.
+secret. Each database is below that path, at ``/window/PLACE/db/NAME/``, so one sign-in serves them all.
+
+A second cookie holds the browser's random id, which is no credential. The first one is valid only beside it, so signing
+out ends every sign-in of the browser, even at a server that has restarted or is another one behind a load balancer.
 """
 
 from __future__ import annotations
@@ -11,6 +14,8 @@ import asyncio
 import gzip
 import hmac
 import random
+import re
+import secrets
 from collections.abc import Awaitable, Callable, Hashable
 from contextlib import nullcontext
 from functools import lru_cache, partial
@@ -18,6 +23,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, unquote
 
+from tornado.httputil import split_host_and_port
 from tornado.web import HTTPError
 
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
@@ -25,10 +31,10 @@ from memoradb.memory.operation import Operation
 from memoradb.memory.operations.activity import activity
 from memoradb.memory.operations.questions import questions
 
-from ..authority import Secret
+from ..authority import Identity, Secret
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
-from .base import Handler, prefix_of
+from .base import Handler
 from .memory import MemoryHandler
 from .window_sessions import BrowserSessions
 
@@ -36,6 +42,9 @@ BUILT: Final = Path(__file__).parents[1] / "webui"
 MEDIA_TYPES: Final = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 COOKIE: Final = "memoradb"
+"""Holds a ticket or token, a colon, and the browser's id."""
+
+_BROWSER_ID: Final = re.compile(r"[0-9a-f]{32}")
 
 ANONYMOUS: Final = "anonymous"
 """The cookie at a server without authentication. It has the rights of ``/query``, and is shown no files."""
@@ -58,15 +67,40 @@ SPREAD_SECONDS: Final = 0.1
 """Time over which an answer is sent to the windows that waited for it. Sending all at once would block the loop."""
 
 
-def lead_to_window(handler: Handler, cookie: str, database: str, seed: str = "") -> None:
-    """Answer with a cookie and a redirection. The path derives from the secret ``seed``, by default from the cookie."""
-    place = hmac.digest((seed or cookie).encode(), b"place", "sha256")[:8].hex()
-    path = f"{prefix_of(database)}/window/{place}/"
+def browser_cookie(host: str) -> str:
+    """Return the name of the cookie with the browser's id. Each port has its own, since each has its own sign-out."""
+    return f"{COOKIE}-browser-{split_host_and_port(host)[1] or 0}"
+
+
+def browser_of(handler: Handler) -> str:
+    """Return the id of a request's browser, or an empty string if it has none or has signed out."""
+    browser = handler.get_cookie(browser_cookie(handler.request.host)) or ""
+    return browser if _BROWSER_ID.fullmatch(browser) and not handler.settings["browsers"].has_ended(browser) else ""
+
+
+def place_of(seed: str, scope: str) -> str:
+    """Return the PLACE that derives from a secret."""
+    return hmac.digest(seed.encode(), f"place{scope}".encode(), "sha256")[:8].hex()
+
+
+def lead_to_window(handler: Handler, secret: str | Identity) -> None:
+    """Sign a browser in with a token or the result of a login: answer with the cookies and a redirection."""
+    browser, name = browser_of(handler) or secrets.token_hex(16), browser_cookie(handler.request.host)
+    if isinstance(secret, Identity):
+        value = handler.settings["browsers"].begin(secret, browser)
+        # The salted hash gives a user the same path at each sign-in, so that open tabs go on.
+        seed = (secret.user and secret.user.password) or value
+    else:
+        value = seed = secret
+    path = f"/window/{place_of(seed, name)}/"
     # The cookie is a credential. With TLS, the browser must never send it unencrypted.
     secure = handler.base_url.startswith("https")
-    handler.set_cookie(COOKIE, quote(cookie, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
+    value = f"{quote(value, safe='')}:{browser}"
+    handler.set_cookie(COOKIE, value, path=path, httponly=True, samesite="Strict", secure=secure)
+    # With Strict, a link from another site would replace the id, and so end the sign-ins of other tabs.
+    handler.set_cookie(name, browser, httponly=True, samesite="Lax", secure=secure)
     handler.set_header("Cache-Control", "no-store")
-    handler.redirect(path, status=303)
+    handler.redirect(f"{path[:-1]}{handler.prefix}/", status=303)
 
 
 def opens(endpoint: Endpoint, secret: Secret) -> bool:
@@ -101,8 +135,9 @@ class WindowHandler(Handler):
 
     @property
     def cookie(self) -> str:
-        """The browser's token or ticket. Empty if it has none."""
-        return unquote(self.get_cookie(COOKIE) or "")
+        """The browser's token or ticket. Empty if it has none, or has signed out."""
+        value, _, browser = (self.get_cookie(COOKIE) or "").partition(":")
+        return unquote(value) if browser and browser == browser_of(self) else ""
 
     @property
     def address(self) -> str:
@@ -119,9 +154,14 @@ class WindowHandler(Handler):
         if not opens(self.endpoint, secret):
             hint = "Sign in at the server's address, or open the link from `memoradb window`."
             raise AuthenticationError("This browser is not signed in.", hint=hint)
-        options = self.request_options()
         self.session = Session(
-            self.endpoint, WINDOW, secret=secret, address=self.address, options=options, database=self.database_name
+            self.endpoint,
+            WINDOW,
+            secret=secret,
+            address=self.address,
+            options=self.request_options(),
+            needs_access=self.needs_access,
+            database=self.database_name,
         )
 
 

@@ -184,7 +184,7 @@ def test_the_window_is_told_of_a_file_and_another_client_of_the_server_is_not(ma
         browser = build_opener(ProxyHandler({}), HTTPCookieProcessor(cookies := CookieJar()))
         with suppress(HTTPError):  # the window may not be built
             browser.open(f"{url}/?token={ensure_token(machine.db.path)}").close()
-        (cookie,) = cookies
+        (cookie,) = (one for one in cookies if one.name == "memoradb")
         body = json.dumps({"id": machine.id_of(TABS), "content": "Use spaces"}).encode()
         with browser.open(f"{url}{cookie.path}api/memory/update", body) as reply:
             assert json.dumps(str(rules))[1:-1] in json.dumps(json.load(reply))

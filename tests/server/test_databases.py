@@ -21,6 +21,7 @@ from tests.server.several_databases import both, owner, several
 from tests.server.ways_in import every
 from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
+from tests.window.visitor import cookies_from
 
 
 def shown(client):
@@ -248,7 +249,7 @@ def test_each_window_shows_its_own_database(tmp_path):
             served.request("POST", f"/db/{name}/api/v1/memory/store", {"content": f"Tea for {name}."})
         for name in ("ada", "bo"):
             led = served.request("GET", f"/db/{name}/?token={key}").headers
-            cookie = {"Cookie": led["Set-Cookie"].partition(";")[0]}
+            cookie = {"Cookie": cookies_from(led)}
             found = served.request("POST", f"{led['Location']}api/memory/recall", {"question": "tea"}, cookie).json()
             assert [memory["content"] for memory in found["memories"]] == [f"Tea for {name}."]
 

@@ -18,6 +18,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.provider import FRESH_NS, RETRY_NS, STALE_NS, Provider
 from tests.server.served import Served, serve
 from tests.server.ways_in import connect
+from tests.window.visitor import cookies_from
 
 AUDIENCE = "https://memory.example.com"
 KEYS = {name: ec.generate_private_key(ec.SECP256R1()) for name in ("first", "second")}
@@ -73,8 +74,8 @@ def test_the_web_ui_takes_a_token_from_its_form(issuer, trusting):
     wrong, right = (f"token={issuer.token(aud=audience)}".encode() for audience in ("other", AUDIENCE))
     assert trusting.request("POST", "/window/sign-in", wrong).status == 403
     led = trusting.request("POST", "/window/sign-in", right).headers
-    cookie = {"Cookie": led["Set-Cookie"].partition(";")[0]}
-    assert trusting.request("POST", f"{led['Location']}api/store/about", {}, cookie).json()["user"] == "oidc:ada"
+    cookie = {"Cookie": cookies_from(led)}
+    assert trusting.request("GET", f"{led['Location']}api/account", None, cookie).json()["user"] == "oidc:ada"
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 import random
 import re
-from urllib.parse import quote
 
 import memoradb
 from memoradb.core.clock import ManualClock
@@ -14,6 +13,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.server.served import Served
+from tests.window.visitor import cookies_with
 
 WORDS = ("Ada", "Paris", "garden", "violin", "chat", "apollo", "lives_in", "Note", "KNOWS", "colour")
 SECRETS = tuple(f"{word}qqx" for word in WORDS)
@@ -156,7 +156,7 @@ class Pair:
 
     def request(self, number, method, path, body=None):
         secret = self.secrets[number]
-        headers = {"Authorization": f"Bearer {secret}", "Cookie": f"memoradb={quote(secret)}"}
+        headers = {"Authorization": f"Bearer {secret}", "Cookie": cookies_with(secret, self.served[number].http_url)}
         answer = self.served[number].request(method, path, body, headers | {"Content-Type": "application/json"})
         assert answer.status < 500 or answer.status == 503, (path, body, answer.body)
         # The name of a transaction is random.

@@ -9,12 +9,14 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from memoradb.cli.serve import announcement
+from memoradb.cli.access import Access
+from memoradb.cli.banner import announcement
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
 from memoradb.server.http.window import SharedReads
 from memoradb.server.owner_token import FILE
 from memoradb.server.proxy import contents_of
+from memoradb.server.settings import Settings
 from memoradb.server.tokens import add_token, revoke_token
 from tests.end_to_end.processes import environment, memoradb_command, running
 from tests.window.visitor import Visitor
@@ -33,14 +35,15 @@ def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:
 def test_behind_a_proxy_the_home_page_names_the_address_that_the_client_used(link) -> None:
     visitor = Visitor(link)
     proxied = visitor.ask("/", **{"Host": "localhost:8443", "X-Forwarded-Proto": "https"}).body.decode()
-    assert "shell --url https://localhost:8443<" in proxied and "printed link" not in proxied
+    assert "shell --url https://localhost:8443<" in proxied and ".owner-token" not in proxied
     assert f"shell --url http://{urlsplit(link).netloc}<" in visitor.ask("/").body.decode()
 
 
 def test_behind_a_tls_proxy_the_cookie_is_never_sent_unencrypted(link) -> None:
     owner = Visitor(link)
     proxied = owner.ask(f"/?{urlsplit(link).query}", **{"X-Forwarded-Proto": "https"})
-    assert "; Secure" in proxied.headers["Set-Cookie"] and "; Secure" not in owner.first.headers["Set-Cookie"]
+    assert ["; Secure" in cookie for cookie in proxied.headers.get_all("Set-Cookie")] == [True, True]
+    assert "; Secure" not in owner.first.getheader("Set-Cookie")
 
 
 @pytest.mark.parametrize("token", ["", "wrong", "%C3%A4"])
@@ -63,7 +66,8 @@ def test_a_server_with_tokens_admits_only_those_with_their_rights(db, link) -> N
     assert [earlier.store(), reader.store(), reader.ask("api/memory/recent", {}).status] == [401, 400, 200]
     revoke_token(db.storage.path, "ada")
     assert reader.ask("api/memory/recent", {}).status == 401
-    lines = announcement(ServerConfig(), db.storage.path, contents_of(db))
+    with Access(Settings({}, {}), ServerConfig(), db.storage.path) as access:
+        lines = announcement(ServerConfig(), access, db.storage.path, contents_of(db))
     assert "See it in your browser: http://127.0.0.1:8080/" in lines
 
 
@@ -118,9 +122,10 @@ def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db)
         assert b"Observation" not in owner.ask("/").body
         for path in ("/", "/?token=wrong", "/window/sign-in"):
             page = owner.ask(path, Accept="text/html").body.decode()
-            assert "Use the printed link" in page and "<form" not in page and link.partition("=")[2] not in page
+            assert ".owner-token" in page and link.partition("=")[2] not in page
+            assert re.findall('<input name="(.*?)"', page) == ["token"]
         db.close()
         window.wait_for("open now")
-        assert b"Use the printed link" in owner.ask("/").body
+        assert b".owner-token" in owner.ask("/").body
         assert b"ferry" in owner.ask("api/memory/recent", {}).body
         assert window.terminate() == 0

@@ -1,16 +1,17 @@
 <script lang="ts">
-  import { untrack } from 'svelte';
+  import { onMount, untrack } from 'svelte';
   import Bar from './Bar.svelte';
   import Copies from './Copies.svelte';
   import Health from './Health.svelte';
   import Help from './Help.svelte';
   import Menu from './Menu.svelte';
   import Palette from './Palette.svelte';
-
+  import Switch from './Switch.svelte';
   import Toast from './Toast.svelte';
+  import { serverPath } from './lib/account';
   import { undo } from './lib/changes.svelte';
   import { keys } from './lib/keys.svelte';
-  import { live } from './lib/live.svelte';
+  import { follow, live } from './lib/live.svelte';
   import { load } from './lib/load.svelte';
   import Loading from './lib/Loading.svelte';
   import { go, route } from './lib/route.svelte';
@@ -23,16 +24,23 @@
   import Import from './views/start/Import.svelte';
   import { titleOf, views, type View } from './views';
 
+  const PRELOAD_MS = 1000;
+
   const view = $derived(views.find(({ name }) => name === route.view) ?? views[0]);
   let help: Help;
   let main: HTMLElement;
 
-  const DIALOGS = { add: Add, pin: Add, import: Import, connect: Connect, palette: Palette };
+  const DIALOGS = { add: Add, pin: Add, import: Import, connect: Connect, palette: Palette, databases: Switch };
   const Open = $derived(store.dialog && DIALOGS[store.dialog]);
   const about = load(() => askStore<About>('about'));
   const counted = load(() => Promise.all(views.map(({ waiting }) => waiting?.().catch(() => 0))));
   const waitingIn = (view: View) => counted.value?.[views.indexOf(view)] ?? 0;
 
+  onMount(() => {
+    follow();
+    // The other views then open at once, even while the server is away.
+    setTimeout(() => live.connection === 'open' && Promise.allSettled(views.map((one) => one.load())), PRELOAD_MS);
+  });
   $effect(() => {
     const [isFirst, found] = [untrack(() => !store.about), about.value];
     store.about = found;
@@ -71,9 +79,13 @@
       <p role="alert"><b>No connection to MemoraDB.</b> This page goes on when it is back, and keeps what you typed.</p>
     {:else if live.connection === 'refused'}
       <p role="alert">
-        <b>This browser is not signed in.</b> <a href="../../">Sign in</a>, or open the link that
+        <b>This browser is not signed in.</b> <a href={serverPath}>Sign in</a>, or open the link that
         <code>memoradb window</code> prints.
       </p>
+    {:else if live.connection === 'forbidden'}
+      <p role="alert"><b>You no longer have access to this database.</b></p>
+    {:else if live.connection === 'dropped'}
+      <p role="alert"><b>This database no longer exists.</b></p>
     {/if}
     <Health />
     <Copies />

@@ -1,11 +1,12 @@
 <!-- @component The bar above every page: the tabs of its place, the store, space and project, and the ways to fill it. -->
 <script lang="ts">
   import Count from './Count.svelte';
-  import { say } from './lib/changes.svelte';
+  import { account } from './lib/account';
   import Icon from './lib/Icon.svelte';
   import { route } from './lib/route.svelte';
   import { chosen, store } from './lib/store.svelte';
   import { count, moment } from './lib/words';
+  import User from './User.svelte';
   import { isAsking } from './views/memories/Filters.svelte';
   import { linkTo, placeOf, type View } from './views';
 
@@ -16,12 +17,6 @@
   /** These pages read one space, like an assistant. */
   const isOneSpace = $derived(['facts', 'briefing'].includes(route.view) || isAsking());
   const [space, project] = $derived([chosen('space'), chosen('project')]);
-
-  async function signOut() {
-    const response = await fetch('sign-out', { method: 'POST' }).catch(() => undefined);
-    if (!response?.ok) return say('MemoraDB does not answer, so you are still signed in.');
-    location.replace('../../');
-  }
 </script>
 
 <div>
@@ -36,9 +31,17 @@
     </nav>
   {/if}
   <p>
-    <b title="The store {about?.path ?? ''}">
-      {#if about?.is_own}Your memory{:else if about?.name}Store “<bdi>{about.name}</bdi>”{:else if about}Temporary store{/if}
-    </b>
+    {#if account.has_databases}
+      <button class="quiet" title="Switch database" aria-haspopup="dialog" onclick={() => (store.dialog = 'databases')}>
+        <b>Database {account.database}</b>
+        <Icon name="down" />
+      </button>
+    {:else}
+      <b title="The store {about?.path ?? ''}">
+        {#if about?.is_own}Your memory{:else if about?.name}Store “<bdi>{about.name}</bdi>”{:else if about}Temporary
+          store{/if}
+      </b>
+    {/if}
     {#if space !== undefined || about?.home || isOneSpace}
       <span>
         <bdi>{space ? `Space ${space}` : space === undefined && about?.home ? 'Your spaces' : 'Default space'}</bdi>
@@ -63,7 +66,7 @@
   <button class="quiet" aria-label="Commands" title="Commands (Ctrl K)" onclick={() => (store.dialog = 'palette')}>
     <Icon name="search" /> <span>Commands</span>
   </button>
-  {#if about?.user}<button class="quiet" title="Signed in as {about.user}" onclick={signOut}>Sign out</button>{/if}
+  <User />
 </div>
 
 <style>
@@ -102,10 +105,12 @@
     flex: 1;
     display: flex;
     justify-content: end;
+    align-items: center;
     min-width: 0;
     margin-right: 14px;
   }
-  p > * {
+  p > *,
+  p b {
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;

@@ -1,6 +1,7 @@
 <!-- @component Finds an action by its name: all that have a key at the moment, and a search for what was typed. -->
 <script lang="ts">
   import { tick } from 'svelte';
+  import { account } from './lib/account';
   import Dialog from './lib/Dialog.svelte';
   import { activeKeys } from './lib/keys.svelte';
   import { go } from './lib/route.svelte';
@@ -15,6 +16,9 @@
     { group: 'Everywhere', label: 'Import a file', action: () => (store.dialog = 'import') },
     { group: 'Everywhere', label: 'Connect assistants', action: () => (store.dialog = 'connect') },
   ];
+  if (account.has_databases) {
+    commands.push({ group: 'Everywhere', label: 'Switch database', action: () => (store.dialog = 'databases') });
+  }
   let text = $state('');
   let place = $state(0);
   const words = $derived(text.toLowerCase().match(/\S+/g) ?? []);

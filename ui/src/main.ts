@@ -1,12 +1,18 @@
 import { mount } from 'svelte';
 import './app.css';
-import App from './App.svelte';
-import { follow, live } from './lib/live.svelte';
-import { views } from './views';
+import Entrance from './Entrance.svelte';
+import { account, readAccount } from './lib/account';
+import type { Failure } from './lib/api';
+import { adoptOldItems } from './lib/storage';
 
-const PRELOAD_MS = 1000;
+async function start(target: HTMLElement) {
+  let failure: Failure | undefined;
+  await readAccount().catch((error) => (failure = error));
+  if (!account.key) return mount(Entrance, { target, props: { failure } });
+  adoptOldItems();
+  // Not imported above, because its modules read the browser's storage as they load.
+  const { default: App } = await import('./App.svelte');
+  mount(App, { target });
+}
 
-mount(App, { target: document.getElementById('app')! });
-follow();
-// The other views then open at once, even while the server is away.
-setTimeout(() => live.connection === 'open' && Promise.allSettled(views.map((view) => view.load())), PRELOAD_MS);
+start(document.getElementById('app')!);

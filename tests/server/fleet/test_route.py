@@ -29,6 +29,7 @@ from tests.server.served import LONG
 from tests.server.several_databases import several
 from tests.server.ways_in import every
 from tests.waiting import eventually
+from tests.window.visitor import cookies_with
 
 both = pytest.mark.parametrize("url", ["http_url", "wire_url"])
 TOKEN = "a secret of the operator"
@@ -119,13 +120,13 @@ REQUESTS = [
     *(("GET", f"/api/v1/{path}", None) for path in ("backup", "changes", "sync/a/b", "sync/a/b/c")),
     *(("GET", path, None) for path in ("/", "/metrics", "/.well-known/oauth-protected-resource", "/window/w/")),
     ("GET", "/window/sign-in", None),
-    ("POST", "/window/w/sign-out", {}),
-    ("GET", "/window/w/api/feed", None),
+    *(("GET", f"/window/w/api/{path}", None) for path in ("feed", "account", "databases")),
     ("POST", "/window/w/api/memory/recall", {"question": "tea"}),
     ("POST", "/window/w/api/memory/store", {"content": "Bo likes coffee."}),
     *(("POST", f"/window/w/api/console/{action}", {"text": COUNT}) for action in ("run", "complete", "schema", "csv")),
     *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("about", "captions", "words")),
     ("POST", "/window/w/api/import?name=notes.md", b"- Cy lives in Oslo.\n"),
+    ("POST", "/window/w/sign-out", {}),
     ("GET", "/api/v1/schema", None),
 ]
 
@@ -141,8 +142,8 @@ def test_every_route_answers_at_another_server_as_on_a_single_one(unused, tmp_pa
     name, entry = unused.create("b"), unused.served["a"]
     for rule in make_application(entry.server.endpoint).wildcard_router.rules:
         assert any(rule.matcher.regex.match(path.partition("?")[0]) for _, path, _ in REQUESTS), rule.matcher.regex
-    headers = {"Authorization": f"Bearer {TOKEN}", "Cookie": f"memoradb={TOKEN.replace(' ', '%20')}"}
     with several(tmp_path, token=TOKEN) as single:
+        headers = {"Authorization": f"Bearer {TOKEN}", "Cookie": cookies_with(TOKEN, single.http_url, entry.http_url)}
         single.request("POST", "/query", {"query": f"CREATE DATABASE {name}"}, headers)
         for method, path, body in REQUESTS:
             wanted, found = (one.request(method, f"/db/{name}{path}", body, headers) for one in (single, entry))

@@ -1,5 +1,6 @@
 // A group's colour follows from its name. If another group has it, the next free one is taken and kept in the browser.
 
+import { storageKey } from '../lib/storage';
 import { OTHERS } from './elements';
 
 /** A tier is used up before the next, whose colours are harder to tell apart. */
@@ -10,7 +11,7 @@ const TIERS = [
 ];
 export const PALETTE = TIERS.flat();
 const GREY = '#8a8f98';
-const KEY = `${location.pathname}colours`;
+const KEY = storageKey('colours');
 
 function hash(text: string): number {
   let sum = 0;

@@ -20,6 +20,7 @@
     undo: 'M6 3L3 6l3 3M3 6h6.5a3.5 3.5 0 010 7H7',
     add: 'M8 3v10M3 8h10',
     upload: 'M8 10V2M5 5l3-3 3 3M3 13h10',
+    user: 'M8 8a2.5 2.5 0 100-5 2.5 2.5 0 000 5zM3 13.5c.6-2 2.5-3 5-3s4.4 1 5 3',
     save: 'M8 2v8M5 7l3 3 3-3M3 13h10',
   } as const;
   export type Name = keyof typeof paths;

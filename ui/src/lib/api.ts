@@ -43,19 +43,23 @@ export function inBackground<T>(start: () => T): T {
 }
 
 /** Send JSON text or a file to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
-export async function post(path: string, body: BodyInit, signal?: AbortSignal): Promise<string> {
+export const post = (path: string, body: BodyInit, signal?: AbortSignal) =>
+  send(`api/${path}${refresh ? '?refresh' : ''}`, { method: 'POST', body, signal });
+
+/** Return the answer of a path below `api/` that takes no input. */
+export const get = async <Answer>(path: string): Promise<Answer> => JSON.parse(await send(`api/${path}`));
+
+/** Make a request, and return the text of the answer. Throws `Failure`. */
+export async function send(url: string, request: RequestInit = {}): Promise<string> {
   const awaited = refresh ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
   try {
-    const response = await fetch(`api/${path}${refresh ? '?refresh' : ''}`, {
-      method: 'POST',
-      body,
-      signal,
-    });
+    const response = await fetch(url, request);
     if (!response.ok) throw new Failure(response.status, await response.json());
     return await response.text();
   } catch (error) {
-    throw error instanceof Failure || signal?.aborted ? error : new Failure(0, { detail: 'MemoraDB does not answer.' });
+    if (error instanceof Failure || request.signal?.aborted) throw error;
+    throw new Failure(0, { detail: 'MemoraDB does not answer.' });
   } finally {
     live.requests -= awaited;
   }

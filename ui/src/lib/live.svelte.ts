@@ -4,9 +4,11 @@
 const RETRY_MS = 500;
 
 interface News {
-  connection: 'open' | 'lost' | 'refused';
+  connection: 'open' | 'lost' | 'refused' | 'forbidden' | 'dropped';
   mark: string;
 }
+
+const REFUSALS: Record<number, News['connection']> = { 401: 'refused', 403: 'forbidden', 404: 'dropped' };
 
 export type Counter = 'version' | 'activity';
 
@@ -48,7 +50,7 @@ async function ask(): Promise<News> {
   try {
     const response = await fetch(`api/feed?after=${newest}`);
     if (response.ok) return { connection: 'open', mark: await response.json() };
-    return { connection: response.status === 401 ? 'refused' : 'lost', mark: '' };
+    return { connection: REFUSALS[response.status] ?? 'lost', mark: '' };
   } catch {
     return { connection: 'lost', mark: '' };
   }

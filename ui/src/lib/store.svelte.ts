@@ -9,8 +9,6 @@ export interface About {
   /** Whether it is the user's default store. */
   is_own: boolean;
   path?: string;
-  /** The user or token that has signed in, if the server asks for one. */
-  user?: string;
   /** The space that a restricted caller writes to. */
   home?: string;
   writes: boolean;
@@ -29,7 +27,7 @@ export const NONE = '-';
 
 export const store = $state({
   about: undefined as About | undefined,
-  dialog: '' as '' | 'add' | 'pin' | 'import' | 'connect' | 'palette',
+  dialog: '' as '' | 'add' | 'pin' | 'import' | 'connect' | 'palette' | 'databases',
 });
 
 export const askStore = async <Answer>(action: string, inputs: object = {}): Promise<Answer> =>

@@ -5,6 +5,7 @@
   import { inBackground, type Failure } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
+  import { holdsPassword } from '../../lib/passwords';
   import { go, route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
   import Answer from './Answer.svelte';
@@ -39,12 +40,14 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   const names = load(schema);
   const query = $derived({ text, parameters });
   const showsLibrary = $derived(wantsLibrary ?? !answer?.results.some(isGraph));
+  const isSecret = $derived(holdsPassword(query));
   const isSaved = $derived(saved.queries.some((other) => isSame(other, query)));
 
   onMount(() => {
     prefetchDrawing();
     editor = new Editor(host, { parameters: () => parameters, onchange: (typed) => (text = typed) });
     return () => {
+      keepDraft();
       running?.abort();
       editor?.destroy();
     };
@@ -82,7 +85,6 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   // When typing pauses, the server plans the query without running it, to find its problems.
   $effect(() => {
     const [typed, signal] = [query, getAbortSignal()];
-    untrack(() => draft.add(typed));
     const timer = setTimeout(async () => {
       if (running || (answer && isSame(answer, typed))) return;
       const found = await inBackground(() => run({ ...typed, mode: 'EXPLAIN' }, signal)).catch(() => undefined);
@@ -90,6 +92,11 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
     }, CHECK_AFTER_MS);
     return () => clearTimeout(timer);
   });
+
+  /** Called on leaving, not on each key: parameters may be typed before the words that show them to be a password. */
+  function keepDraft() {
+    draft.replace({ text, parameters });
+  }
 
   /** Replace the draft, which goes to the history if it is not there yet. */
   function open(other: Query) {
@@ -148,7 +155,8 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   keys('Console', () => ({ 'e /': ['Edit the query', () => editor?.focus()] }));
 </script>
 
-<svelte:window {onkeydown} />
+<svelte:window {onkeydown} onpagehide={keepDraft} />
+<svelte:document onvisibilitychange={keepDraft} />
 
 {#snippet list(problems: Problem[])}
   {#each problems as { severity, message, place }}
@@ -172,6 +180,7 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
           <textarea
             class="field"
             aria-label="Parameters"
+            autocomplete="off"
             spellcheck="false"
             bind:value={parameters}
             placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
@@ -182,13 +191,14 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
         <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>
           Parameters
         </button>
-        <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>
+        <button class="quiet" disabled={isSaved || isSecret || !text.trim()} onclick={() => saved.add(query)}>
           {isSaved ? 'Query saved' : 'Save'}
         </button>
         <button class="quiet" aria-expanded={showsLibrary} onclick={() => (wantsLibrary = !showsLibrary)}>
           Sidebar
         </button>
         {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+        {#if isSecret}<small>This may hold a password, so the browser does not keep it.</small>{/if}
         {#if store.about?.writes}<small>Statements can change the graph, with no Undo.</small>{/if}
       </div>
     </div>

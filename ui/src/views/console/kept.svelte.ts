@@ -1,6 +1,8 @@
-// What the browser keeps for each store: history, saved queries and captions, and each tab's draft.
+// What the browser keeps for each user and database: history, saved queries and captions, and each tab's draft.
 
 import { say } from '../../lib/changes.svelte';
+import { holdsPassword } from '../../lib/passwords';
+import { storageKey } from '../../lib/storage';
 import type { Query } from './requests';
 
 export const isSame = (a: Query, b: Query) => a.text === b.text && a.parameters === b.parameters;
@@ -15,15 +17,20 @@ export class Kept {
     name: string,
     private limit = Infinity,
   ) {
-    this.#key = location.pathname + name;
+    this.#key = storageKey(name);
     const read = () => (this.queries = JSON.parse(storage.getItem(this.#key) ?? '[]'));
     addEventListener('storage', read); // another tab has written
     read();
   }
 
   add(query: Query) {
-    if (/\bSET\s+(\w+\s+)?PASSWORD\b/i.test(query.text)) return; // its text or parameters hold one
+    if (holdsPassword(query)) return;
     this.#write([query, ...this.queries.filter((other) => !isSame(other, query))].slice(0, this.limit));
+  }
+
+  /** Keep only this query, or none if it must not be kept. */
+  replace(query: Query) {
+    this.#write(holdsPassword(query) ? [] : [query]);
   }
 
   remove(query: Query) {
@@ -42,9 +49,9 @@ export class Kept {
 
 export const history = new Kept(localStorage, 'history', 100);
 export const saved = new Kept(localStorage, 'saved');
-export const draft = new Kept(sessionStorage, 'draft', 1);
+export const draft = new Kept(sessionStorage, 'draft');
 
-const CAPTIONS = `${location.pathname}captions`;
+const CAPTIONS = storageKey('captions');
 let captions = $state.raw(new Map<string, string>(JSON.parse(localStorage.getItem(CAPTIONS) ?? '[]')));
 
 /** Return the property chosen to name a group's nodes, or '' for the server's guess. */

@@ -1,5 +1,7 @@
 // Unsaved edits by memory id. They survive opening another page, and a reload.
 
+import { holdsPassword } from '../../lib/passwords';
+import { storageKey } from '../../lib/storage';
 import type { Inspected } from './memory';
 
 export interface Draft {
@@ -25,7 +27,7 @@ function valueIn(edited: string, { text, object }: Draft['base']): string | unde
   return value && !onlyAddsWords ? value : object;
 }
 
-const KEY = `${location.pathname}drafts`;
+const KEY = storageKey('drafts');
 export const drafts: Record<string, Draft> = $state(JSON.parse(sessionStorage.getItem(KEY) ?? '{}'));
 
 /** Begin to edit a memory, unless it has a draft already. */
@@ -35,8 +37,10 @@ export function beginDraft({ memory, text, details }: Inspected): void {
 }
 
 addEventListener('beforeunload', (event) => {
+  const kept = Object.entries(drafts).filter(([, { base, text }]) => !holdsPassword({ text: `${base.text}\n${text}` }));
+  if (kept.length < Object.keys(drafts).length) event.preventDefault(); // the browser asks before one is lost
   try {
-    sessionStorage.setItem(KEY, JSON.stringify(drafts));
+    sessionStorage.setItem(KEY, JSON.stringify(Object.fromEntries(kept)));
   } catch {
     event.preventDefault(); // too long to keep, so the browser asks
   }

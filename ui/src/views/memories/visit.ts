@@ -1,8 +1,9 @@
 // When this browser last left the window. The time holds for a tab, so a reload keeps what is marked as new.
 
+import { storageKey } from '../../lib/storage';
 import type { Listed } from './memory';
 
-const KEY = `${location.pathname}visit`;
+const KEY = storageKey('visit');
 const now = () => new Date().toISOString();
 
 export const lastVisit: string = (sessionStorage[KEY] ??= localStorage[KEY] ?? now());

@@ -1,12 +1,13 @@
 <!-- @component The command that connects assistants. It changes their settings, so the person runs it. -->
 <script lang="ts">
+  import { serverPath } from '../../lib/account';
   import Dialog from '../../lib/Dialog.svelte';
   import { store } from '../../lib/store.svelte';
 
   const quoted = (text: string) => (/^[\w/.:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
   const isHere = ['127.0.0.1', 'localhost', '[::1]'].includes(location.hostname);
   const path = $derived(isHere && store.about?.path);
-  const url = location.origin + location.pathname.replace(/\/window\/\w+\/$/, '');
+  const url = location.origin + serverPath.slice(0, -1);
   const command = $derived(
     `memoradb install ${path ? `--data ${quoted(path)}` : `--url ${quoted(url)} --token-file FILE`}`,
   );
