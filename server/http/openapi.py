@@ -32,7 +32,7 @@ class OpenApiHandler(Handler):
         pass
 
     async def get(self) -> None:
-        described = describe(self.application) | {"servers": [{"url": self.prefix or "/"}]}
+        described: Schema = describe(self.application) | {"servers": [{"url": self.prefix or "/"}]}
         if self.is_stranger:
             described["info"] |= {"version": "v1"}  # that of the routes, not of the program
         self.answer(described)
