@@ -126,6 +126,7 @@ def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tupl
         found = builder.catalog.procedure(procedure)
         assert found is not None
         builder.calls.actions |= {found.action}
+        builder.calls.procedures |= {found.name}
         hidden = frozenset(found.further)
         columns = tuple((f, builder.names.user(f)) for f in (*(o.name for o in found.outputs), *found.further))
         plan = nodes.ProcedureCall(nodes.Argument(), procedure, ids, columns)

@@ -361,6 +361,7 @@ def plan_statement(
             notes,
             statement.verbose,
             calls=builder.calls.actions,
+            procedures=builder.calls.procedures,
             restart=Restart.AFTER_CONFLICT if builder.expressions.calls_external else restart,
         )
     if isinstance(body, a.SingleQuery):

@@ -1,13 +1,11 @@
 """What clients see of three real members."""
 
 import json
-import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import closing
 from http.client import HTTPConnection
 from typing import Any
 
@@ -18,16 +16,20 @@ from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.core import errors
 from memoradb.sharing import bulk
 from tests.backends import connection_of
+from tests.cluster.reading import frozen
 from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
-PATIENT = {"MemoraDB-Hold-Ms": "60000", "User-Agent": "ada"}
+
+
+def patient(member: LocalMember) -> dict[str, str]:
+    return {"MemoraDB-Hold-Ms": "60000", "User-Agent": "ada", "Authorization": f"Bearer {member.token}"}
 
 
 def post(member: LocalMember, path: str, body: object, headers: dict[str, str] | None = None) -> Any:
     with closing(HTTPConnection(member.http.removeprefix("http://"), timeout=120)) as connection:
-        connection.request("POST", path, json.dumps(body), PATIENT | (headers or {}))
+        connection.request("POST", path, json.dumps(body), patient(member) | (headers or {}))
         return json.load(connection.getresponse())
 
 
@@ -38,17 +40,6 @@ def connect(*members: LocalMember, protocol: str = "wire") -> Any:
 def count(member: LocalMember, pattern: str) -> int:
     with connect(member) as client:
         return client.execute(f"MATCH {pattern} RETURN count(*)", read="linearizable").value()
-
-
-@contextmanager
-def frozen(*members: LocalMember) -> Iterator[None]:
-    for member in members:
-        member.signal(signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for member in members:
-            member.signal(signal.SIGCONT)
 
 
 @pytest.mark.parametrize("protocol", ["wire", "http"])
@@ -138,8 +129,9 @@ def test_hanging_up_on_a_follower_stops_the_statement_on_the_leader(cluster: Loc
     def is_running() -> bool:
         return "Endless" in str(post(cluster.leader(), "/query", {"query": "SHOW TRANSACTIONS"}))
 
-    with closing(HTTPConnection(cluster.followers()[0].http.removeprefix("http://"))) as connection:
-        connection.request("POST", "/query", json.dumps({"query": ENDLESS}), PATIENT)
+    follower = cluster.followers()[0]
+    with closing(HTTPConnection(follower.http.removeprefix("http://"))) as connection:
+        connection.request("POST", "/query", json.dumps({"query": ENDLESS}), patient(follower))
         eventually(is_running)
     eventually(lambda: not is_running(), seconds=20)
 
@@ -236,7 +228,7 @@ def test_without_a_majority_the_error_says_whether_the_write_may_have_happened(c
         first = post(leader, "/query", doubtful, hurried | {"Idempotency-Key": "c"})
         assert {first["error"], idle.result()["error"]} <= {"OutcomeUnknown", "NotLeader"}
         assert post(leader, "/query", {"query": "CREATE (:Refused)"}, hurried)["error"] == "NotLeader"
-        assert post(leader, "/query", {"query": "RETURN 1"}, hurried)["rows"] == [[1]]
+        assert post(leader, "/query", {"query": "RETURN 1"}, hurried | {"MemoraDB-Read": "stale"})["rows"] == [[1]]
     assert count(leader, "(:Doubtful)") <= (first["error"] == "OutcomeUnknown")
     post(leader, "/query", doubtful, {"Idempotency-Key": "c"})
     assert (count(leader, "(:Doubtful)"), count(leader, "(:Refused)")) == (1, 0)

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import os
 import sys
-from contextlib import nullcontext
+from collections.abc import Generator
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
 
 import click
 
 from memoradb.backup.keys import read_key
 from memoradb.bulk.graph_export import writing
+from memoradb.core.errors import NotLeader
+from memoradb.database import Database
 from memoradb.exchange import json_lines
 from memoradb.exchange.editing import entries
 from memoradb.exchange.markdown import Entry, render
 from memoradb.exchange.markdown_files import write_file, write_folder
 from memoradb.exchange.report import Remarks
 from memoradb.exchange.sealed import sealing
+from memoradb.transaction import Transaction
 
 from .options import target_options
 from .target import opened
@@ -56,10 +60,7 @@ def command(
     skipped, key = Remarks(), None if key_file is None else read_key(file=key_file)
     if key and (form == "markdown" or (path == "-" and sys.stdout.isatty())):
         raise click.UsageError("An encrypted export is a file for `memory import`. Give a PATH such as notes.sealed.")
-    with (
-        opened(data, url, token, creates=False) as db,
-        (db.restricted(read_spaces=spaces) if spaces else db).begin(isolation="snapshot") as snapshot,
-    ):
+    with _snapshots(data, url, token, spaces) as (snapshot, unrestricted):
         if form == "markdown":
             count = len(current := list(entries(snapshot)))
             _write_markdown(path, current)
@@ -67,12 +68,39 @@ def command(
             with (
                 nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file,
                 sealing(file, key) if key else nullcontext(file) as plain,
-                db.begin(isolation="snapshot") as unrestricted,
             ):
                 count = json_lines.write(snapshot, plain, skipped, is_whole=not spaces, unrestricted=unrestricted)
     click.echo(f"Memories exported: {count:,}", err=True)
     for what, remark in skipped.items():
         click.echo(f"Skipped {what} ({remark.count:,}); `memoradb export` writes the whole graph.", err=True)
+
+
+@contextmanager
+def _snapshots(
+    data: str | None, url: str | None, token: str | None, spaces: tuple[str, ...]
+) -> Generator[tuple[Transaction | Database, Transaction | Database]]:
+    """Yield a view of the chosen spaces, and one of all spaces that is no older."""
+
+    def chosen(db: Database) -> Database:
+        return db.restricted(read_spaces=spaces) if spaces else db
+
+    with ExitStack() as stack:
+        try:
+            db = stack.enter_context(opened(data, url, token, creates=False))
+            snapshot = stack.enter_context(chosen(db).begin(isolation="snapshot"))
+            unrestricted = stack.enter_context(db.begin(isolation="snapshot"))
+        except NotLeader:
+            click.echo("The cluster has no majority. Exporting what this member has, which may be old.", err=True)
+        else:
+            yield snapshot, unrestricted
+            return
+    # A transaction needs a leader. But without one the graph does not change, so statements see one state too.
+    with opened(data, url, token, read="stale", creates=False) as db:
+        db.execute("RETURN 1")  # gives a client its first bookmark
+        position = db.bookmark
+        yield chosen(db), db
+        if db.bookmark != position:
+            raise click.ClickException("The cluster has changed during the export. Run it again.")
 
 
 def _write_markdown(path: str, current: list[Entry]) -> None:
