@@ -32,7 +32,7 @@ def flood(member: LocalMember, clients: int, writes: int) -> list[float]:
     with ExitStack() as stack, selectors.DefaultSelector() as selector:
         for _ in range(clients):
             connection = stack.enter_context(socket.create_connection((url.hostname, url.port)))
-            connection.sendall(encode_frame(to_frame(Hello())))
+            connection.sendall(encode_frame(to_frame(Hello(member.token))))
             selector.register(connection, selectors.EVENT_READ, (connection, FrameDecoder()))
         while len(took) < writes:
             for key, _ in selector.select():

@@ -29,7 +29,7 @@ from bench.report import alternate, median_us
 from memoradb.cluster.local import LocalCluster
 from memoradb.server.items import SCHEMA, VECTORS
 
-from .servers import HOST, Memora, fetch, loaded, scratch, wait_until_idle
+from .servers import HOST, TOKEN, Memora, fetch, loaded, scratch, wait_until_idle
 from .workload import BATCH_ROWS, clustered_vectors
 
 ITEMS: Final = 100_000
@@ -134,7 +134,7 @@ def _started(original: Path, folder: Path) -> Generator[dict[str, Setup]]:
         server = Memora(source=Path(memoradb.__file__).parents[1])
         stack.enter_context(server.running(shutil.copytree(original, folder / "served")))
         shutil.copytree(original, folder / "1" / "data")  # the first member, from which the others copy
-        cluster = stack.enter_context(LocalCluster(folder))
+        cluster = stack.enter_context(LocalCluster(folder, environment={"MEMORADB_TOKEN": TOKEN}))
         wait_until_idle()
         single = stack.enter_context(closing(HTTPConnection(HOST, server.http_port)))
         leader = stack.enter_context(closing(HTTPConnection(cluster.leader().http.removeprefix("http://"))))

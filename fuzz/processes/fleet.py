@@ -172,7 +172,7 @@ def _reading(server: LocalMember, name: str, in_transaction: bool) -> Generator[
     from neo4j import GraphDatabase
 
     with (
-        GraphDatabase.driver(server.bolt, database=name) as driver,
+        GraphDatabase.driver(server.bolt, auth=("", server.token or ""), database=name) as driver,
         paused_reader(driver, in_transaction=in_transaction),
     ):
         yield

@@ -16,7 +16,8 @@ PATIENT = {"max_transaction_retry_time": 60, "initial_retry_delay": 0.05, "retry
 
 
 def routed(server, database):
-    return neo4j.GraphDatabase.driver(server.bolt.replace("bolt", "neo4j"), database=database, **PATIENT)
+    url = server.bolt.replace("bolt", "neo4j")
+    return neo4j.GraphDatabase.driver(url, auth=("", server.token), database=database, **PATIENT)
 
 
 def write_through(driver, failure):
@@ -80,8 +81,8 @@ def survive_all(servers, committer, settle, database, seed):
 
 def bookmarks_hold(first, second, database):
     with (
-        neo4j.GraphDatabase.driver(first.bolt, database=database) as writer,
-        neo4j.GraphDatabase.driver(second.bolt, database=database) as reader,
+        neo4j.GraphDatabase.driver(first.bolt, auth=("", first.token), database=database) as writer,
+        neo4j.GraphDatabase.driver(second.bolt, auth=("", second.token), database=database) as reader,
     ):
         for number in range(20):
             with writer.session() as session:
