@@ -11,6 +11,7 @@ from ..authority import Identity, Password, Secret
 from ..fields import check_names
 from ..request import Request
 from ..session import WINDOW, Session
+from ..transport.decoding import ON_LOOP_BYTES
 from .errors import status_of
 from .home import Form, send_page
 from .window import ANONYMOUS, COOKIE, WindowHandler, browser_cookie, browser_of, lead_to_window, opens
@@ -87,10 +88,16 @@ class SignInHandler(WindowHandler):
 class SignOutHandler(WindowHandler):
     """POST ``sign-out``: ends all sign-ins of the browser and deletes its cookies. A token itself stays valid."""
 
+    has_optional_body = True
+
     def authenticate(self) -> None:
         pass  # a user who has lost access can still sign out
 
+    def admit(self) -> None:
+        self.expect_body(ON_LOOP_BYTES)  # decoding more would need a session
+
     async def post(self) -> None:
+        await self.body()
         if browser := browser_of(self):
             self.browsers.end(browser)
         self.clear_cookie(COOKIE, path=self.request.path.removesuffix("sign-out"))

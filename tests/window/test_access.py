@@ -28,6 +28,7 @@ def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:
     owner = Visitor(link)
     assert {"HttpOnly", "SameSite=Strict", f"Path={owner.place}"} <= set(owner.first.headers["Set-Cookie"].split("; "))
     assert [owner.store(Cookie=""), owner.store(Origin="http://127.0.0.1:1"), owner.store()] == [401, 403, 200]
+    assert owner.store(Cookie=owner.cookie.partition(";")[0]) == 401  # the browser's id is gone, as after a sign-out
     assert owner.ask("api/feed", Cookie="").status == owner.ask("api/console/run", {}, Cookie="").status == 401
     assert Path(db.storage.path, FILE).stat().st_mode & 0o077 == 0
 

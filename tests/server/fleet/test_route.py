@@ -124,7 +124,8 @@ REQUESTS = [
     ("POST", "/window/w/api/memory/recall", {"question": "tea"}),
     ("POST", "/window/w/api/memory/store", {"content": "Bo likes coffee."}),
     *(("POST", f"/window/w/api/console/{action}", {"text": COUNT}) for action in ("run", "complete", "schema", "csv")),
-    *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("about", "captions", "words")),
+    ("POST", "/window/w/api/store/about", {}),
+    *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("captions", "titles")),
     ("POST", "/window/w/api/import?name=notes.md", b"- Cy lives in Oslo.\n"),
     ("POST", "/window/w/sign-out", {}),
     ("GET", "/api/v1/schema", None),
@@ -155,7 +156,7 @@ def test_every_route_answers_at_another_server_as_on_a_single_one(unused, tmp_pa
                 {},
             )
             assert found.status < (500 if is_refused else 300), (path, found.body)
-            if re.search(r"/schema|/resource|/words|/csv|/99", path):
+            if re.search(r"/schema|/resource|/titles|/csv|/99", path):
                 assert found.body == wanted.body, path
             elif found.body.startswith(b"{"):
                 assert found.json().keys() == wanted.json().keys(), path
