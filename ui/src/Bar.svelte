@@ -33,7 +33,7 @@
   <p>
     {#if account.has_databases}
       <button class="quiet" title="Switch database" aria-haspopup="dialog" onclick={() => (store.dialog = 'databases')}>
-        <b>Database {account.database}</b>
+        <b><span>Database</span> {account.database}</b>
         <Icon name="down" />
       </button>
     {:else}
@@ -115,7 +115,7 @@
     text-overflow: ellipsis;
     white-space: nowrap;
   }
-  p span::before {
+  p > span::before {
     content: '/' / '';
     margin: 0 8px;
     color: var(--edge);
