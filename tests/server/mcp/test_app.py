@@ -194,7 +194,8 @@ async def _uses_every_memory_tool(client: Any) -> None:
     assert second == await call(client, "remind") == {}
     # This tool reports no errors, so only its result shows that it still takes the released name.
     assert id in str(await call(client, "remind", prompt="Who grows medlars?", min_fit=0))
-    assert await call(client, "remind", prompt="Who grows medlars?", unknown=0) == {}
+    assert await call(client, "remind", prompt="Who grows medlars?", min_fit="much") == {}
+    assert "Did you mean `spaces`?" in await refused(client, "remind", prompt="Who grows medlars?", spacess=["a"])
     await call(client, "forget_memory", ids=[id])
     (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
     assert message.content.text == "Nothing is remembered about this."
