@@ -98,10 +98,10 @@ def by_http(method: str, path: str, body: object, served: Served, terms: Request
 def by_wire(served: Served, terms: RequestOptions) -> str:
     with WireClient(served.socket) as client:
         try:
-            connection_of(client)._ask(partial(Run, query="RETURN 1", terms=terms))
+            (connection := connection_of(client))._ask(partial(Run, query="RETURN 1", terms=terms))
         except errors.MemoraDBError as error:
             return error.message
-        assert client.bookmark == served.database.storage.position
+        assert connection.bookmark == served.database.storage.position
     return ""
 
 
@@ -137,11 +137,13 @@ READS = {
 
 LEVELS = [  # level, bookmark; the error on a single node or with a majority, and the error without one
     ("bookmark", 1, "", ""),
+    ("bookmark", 0, "", "cannot confirm"),
     ("bookmark", 10**9, "no bookmark", "cannot confirm"),
     ("bookmark", -1, "no bookmark", "no bookmark"),
     ("linearizable", 0, "", "cannot confirm"),
     ("stale:1001", 0, "", ""),
     ("stale:999", 0, "", "cannot confirm"),
+    ("stale", 0, "", ""),
     ("fresh", 0, "no read level", "no read level"),
 ]
 
@@ -169,6 +171,18 @@ def test_every_protocol_honours_every_level(servers: tuple[Served, Served], memb
 def test_a_deposed_leader_does_not_pass_its_state_off_as_current(member: Served, path: str, body: object) -> None:
     member_of(member).has_majority = False
     assert member.request("POST", path, body, {"MemoraDB-Hold-Ms": "1"}).json()["error"] == "NotLeader"
+
+
+@pytest.mark.parametrize("url", ["wire_url", "http_url"])
+def test_a_client_takes_its_first_bookmark_from_a_result_and_not_from_a_greeting_or_an_error(
+    member: Served, url: str
+) -> None:
+    with memoradb.connect(getattr(member, url)) as client:
+        with pytest.raises(errors.MemQLError):
+            client.execute("RETURN 1 / 0", read="stale")
+        assert client.bookmark == 0
+        client.execute("RETURN 1")
+        assert client.bookmark == member.database.storage.position
 
 
 def test_a_transaction_that_only_reads_adds_nothing_to_the_log(member: Served) -> None:
