@@ -24,8 +24,8 @@ from memoradb.exchange.capturing import Capture
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from memoradb.exchange.transcripts import Turn, read_turns
-from memoradb.sharing.knock import knock
 
+from .knocking import delivered
 from .sessions import records, teams
 
 RULES_COMMITS = {
@@ -84,7 +84,7 @@ def _replay(steps: list[Step], folder: Path) -> Counter[str]:
 
 
 def _text(store: str, event: dict[str, Any]) -> str:
-    reply = knock(store, "hook", json.dumps(event).encode(), 60)
+    reply = delivered(store, json.dumps(event).encode())
     assert reply, "the holder did not answer"
     text = text_at(json.loads(reply[2:] or "{}"), "hookSpecificOutput.additionalContext")
     if text and os.environ.get("SHOW"):

@@ -23,8 +23,9 @@ from bench.memory.run import sentences
 from bench.parts import SOURCE, compile_source
 from bench.report import Row
 from memoradb.sharing.holder import holder_of
-from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
+
+from .knocking import delivered
 
 SCRIPT = "from memoradb.__main__ import main; main()"
 NUMPY = "Python with NumPy"
@@ -83,7 +84,7 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
 def _brief(store: str, session: str) -> None:
     """Start a session, without the cost of a hook's process."""
     event = {"hook_event_name": "SessionStart", "source": "startup", "session_id": session}
-    reply = knock(store, "hook", json.dumps(event).encode(), 60)
+    reply = delivered(store, json.dumps(event).encode())
     assert reply, "the holder did not answer"
 
 

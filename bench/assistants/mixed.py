@@ -19,8 +19,8 @@ from bench.report import Row
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.importing import import_source
 from memoradb.exchange.transcripts import read_turns
-from memoradb.sharing.knock import knock
 
+from .knocking import delivered
 from .sessions import teams
 
 PRIVATE = {
@@ -80,6 +80,6 @@ def _checked_out(clone: Path, commit: str, ending: str, folder: Path) -> Path:
 
 
 def _given(store: str, session: str, folder: Path, event: dict[str, str]) -> str:
-    reply = knock(store, "hook", json.dumps(event | {"session_id": session, "cwd": str(folder)}).encode(), 60)
+    reply = delivered(store, json.dumps(event | {"session_id": session, "cwd": str(folder)}).encode())
     assert reply, "the holder did not answer"
     return reply.decode()

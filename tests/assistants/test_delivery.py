@@ -42,8 +42,8 @@ class Machine:
         monkeypatch.setattr(remind, "_brief", timed)
         monkeypatch.setattr(delivery, "monotonic", lambda: self.now)
 
-    def hook(self, event, is_killed=False, options="\0receipt=", seconds=WAIT_SECONDS):
-        request = f"{options}\0deadline={self.now + seconds}\0\0{json.dumps(event | {'session_id': 's'})}"
+    def hook(self, event, is_killed=False, seconds=WAIT_SECONDS):
+        request = f"\0deadline={self.now + seconds}\0\0{json.dumps(event | {'session_id': 's'})}"
         with closing(Receipt()) as receipt:
             reply = knock(self.database.path, "hook", request.encode(), WAIT_SECONDS, receipt)
             receipt.send(b"" if is_killed else RECEIPT, WAIT_SECONDS)
@@ -51,7 +51,7 @@ class Machine:
 
     def lose_briefing(self, how):
         self.briefing_seconds = 0 if how == "killed" else 2 * WAIT_SECONDS
-        reply = self.hook(START, is_killed=True, options="" if how == "late for 0.4.0" else "\0receipt=")
+        reply = self.hook(START, is_killed=True)
         self.briefing_seconds = 0
         assert (RULE in reply) == (how == "killed") and not self.recorded()
 
@@ -65,7 +65,7 @@ def machine(tmp_path, monkeypatch):
         yield Machine(database, monkeypatch)
 
 
-@pytest.mark.parametrize(("how", "following"), [("late", THANKS), ("late for 0.4.0", THANKS), ("killed", COMMAND)])
+@pytest.mark.parametrize(("how", "following"), [("late", THANKS), ("killed", COMMAND)])
 def test_a_lost_briefing_comes_once_with_the_next_event_and_is_not_computed_again(machine, how, following):
     machine.lose_briefing(how)
     machine.database.memory.add([{"role": "user", "content": "An unrelated turn."}])

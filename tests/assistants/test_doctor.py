@@ -10,11 +10,11 @@ import mcp.client.stdio  # noqa: F401 - it keeps the sys.stderr of its import, w
 import pytest
 
 import memoradb
+from bench.assistants.knocking import delivered
 from memoradb.assistants import doctor
 from memoradb.assistants.install.clients import clients
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations.embedding import Progress
-from memoradb.sharing.knock import knock
 from tests.cli.command import memoradb as cli
 from tests.windows.skips import not_under_wine
 
@@ -43,7 +43,7 @@ def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
         assert report.count("capture is on; never gave a memory") == 13 and "/hooks" in report
         assert report.count("memoradb memory reembed") == 1
         event = b"\0--client=codex\0\0" + json.dumps({"hook_event_name": "SessionStart", "session_id": "1"}).encode()
-        assert b"tea" in knock(str(store), "hook", event, 60)
+        assert b"tea" in delivered(str(store), event)
         report = checked(0)
         assert report.count("never called") == len(known) and report.count("last gave a memory 20") == 1
         assert database.storage.position == position

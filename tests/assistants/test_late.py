@@ -6,12 +6,12 @@ import threading
 import pytest
 
 import memoradb
+from bench.assistants.knocking import delivered
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.memory.embed import models
 from memoradb.memory.embed.choice import ACTIVE, WANTED
 from memoradb.memory.packing import offer
 from memoradb.sharing.claim import Claim
-from memoradb.sharing.knock import knock
 from memoradb.sharing.open import hold
 
 TEA, PNPM = "Ada likes tea.", "Use pnpm, never npm"
@@ -33,7 +33,7 @@ def request(event, session="s", is_late=False):
 
 
 def hook(database, event, **options):
-    return knock(database.path, "hook", request(event, **options), 60)[2:].decode()
+    return delivered(database.path, request(event, **options))[2:].decode()
 
 
 def recorded(database):

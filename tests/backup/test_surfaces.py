@@ -158,7 +158,7 @@ def test_a_server_backs_up_a_database_that_another_process_holds(db):
         with build_opener(ProxyHandler({})).open(f"http://127.0.0.1:{ports.http}/api/v1/health") as answer:
             return json.load(answer)["backup"]
 
-    with served(Path("db"), ports := Ports(), "--backup", "vault") as process:
+    with served(Path("db"), ports := Ports(), "--backup", "vault", "--no-auth") as process:
         eventually(lambda: health()["position"] == 1)
         db.execute("CREATE ()")
         assert process.terminate() == 0

@@ -12,7 +12,7 @@ Rules for page authors:
 - ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
   Its token is in ``MEMORADB_TOKEN``, except that the sample is served without one, as by ``make run``.
   Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
-- A page that names ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
+- A page that names ``--listen`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
 - ``reembed english`` chooses a stand-in for that model, unless the run ``downloads``.
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
@@ -102,9 +102,11 @@ class PageRun:
         text = "\n".join(b.text for b in page.examples if b.not_run is None and b.language != "memql")
         self._ports = {name: free_port() for name, port in PORTS.items() if re.search(rf"\b{port}\b", text)}
         self._replaced = {PORTS[name]: port for name, port in self._ports.items()}
-        if "cluster init" in text:
-            self._replaced |= {port: free_port() for port in set(re.findall(MEMBER_PORTS, text))}
         self._server = ExitStack()
+        if "--listen" in text:
+            self._replaced |= {port: free_port() for port in set(re.findall(MEMBER_PORTS, text))}
+            # Python finds the token of the page's servers in the home folder of its commands.
+            self._server.enter_context(patch.dict(os.environ, HOME=str(directory)))
         self._database: Database | None = None
         self._directories = 0
         self._is_sample = False

@@ -105,7 +105,7 @@ def _try_wire(port):
 
 
 def _try_bolt(port):
-    with socket.create_connection(("127.0.0.1", port), SECONDS) as connection, suppress(ConnectionError):
+    with socket.create_connection(("127.0.0.1", port), SECONDS) as connection, suppress(OSError):  # hung up
         connection.sendall(b"\x60\x60\xb0\x17" + (_BOLT_VERSION * 4))
         connection.shutdown(socket.SHUT_WR)  # or another protocol would wait for more
         if connection.recv(4) != _BOLT_VERSION:

@@ -95,7 +95,8 @@ def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -
         assert containers.start("bucket").wait() == 0  # every `up` runs it again
         for server in servers.values():
             assert server.terminate() == 0, server.output
-            assert "MEMORADB_" not in server.output  # warnings of unknown settings, or of tokens that differ
+            logged = "\n".join(line for line in server.lines if not line.startswith("  "))  # without the examples
+            assert "MEMORADB_" not in logged  # warnings of unknown settings, or of tokens that differ
 
 
 def check_that_a_drop_is_undone_through_another_server(clients: list[memoradb.Database]) -> None:

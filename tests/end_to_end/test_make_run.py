@@ -11,7 +11,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from urllib.request import urlopen
+from urllib.request import HTTPCookieProcessor, Request, build_opener, urlopen
 
 import memoradb
 from tests.docs.doc_blocks import read_page
@@ -74,9 +74,8 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
         for address in (f"http://127.0.0.1:{ports.http}", f"memoradb://127.0.0.1:{ports.wire}", f":{ports.mcp}/mcp"):
             assert address in server.output
         assert f"bolt://127.0.0.1:{ports.bolt}" in server.output
-        link = next(word for word in server.output.split() if "?token=" in word)
-        assert link.endswith("#/console?overview=1")
-        with urlopen(link) as window:
+        link = next(word for word in server.output.split() if word.endswith("#/console?overview=1"))
+        with build_opener(HTTPCookieProcessor()).open(Request(link, headers={"Accept": "text/html"})) as window:
             assert b'id="app"' in window.read()
         for route in ("nodes/1/related", "vectors/1/similar"):
             with urlopen(f"http://127.0.0.1:{ports.http}/api/v1/{route}") as response:

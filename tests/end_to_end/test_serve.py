@@ -70,7 +70,7 @@ def test_it_says_what_it_serves_where_and_to_whom(tmp_path: Path) -> None:
 
 def test_http_answers_before_mcp_has_loaded(tmp_path: Path) -> None:
     ports = Ports(mcp=True)
-    with served(tmp_path / "data", ports):
+    with served(tmp_path / "data", ports, "--no-auth"):
         assert get(ports, "/api/v1/health")["status"] == "healthy"
         # An early MCP client waits in the listen backlog and is then served.
         assert get_status(ports.mcp, "/mcp") in (400, 405, 406)
@@ -120,7 +120,7 @@ def test_a_store_that_is_open_elsewhere_is_served_all_the_same(tmp_path: Path) -
 
     with memoradb.open(tmp_path / "data") as database:
         database.execute("CREATE (:Note {text: 'by the program'})")
-        command = memoradb_command("serve", "--data", tmp_path / "data", *ports.options)
+        command = memoradb_command("serve", "--data", tmp_path / "data", "--no-auth", *ports.options)
         with running(command) as server:
             server.wait_for(READY)
             assert f"open in process {os.getpid()}" in server.output

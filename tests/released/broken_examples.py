@@ -8,11 +8,13 @@ _NEEDS_TOKEN = "Give other clients the token"
 
 BROKEN: dict[tuple[str, int], str] = {
     ("docs/operations/bolt.md", 6): _NEEDS_TOKEN,
+    ("docs/operations/cluster.md", 16): "`memoradb cluster finalize` then raises the cluster format to 10",
     ("docs/operations/http-api.md", 17): _NEEDS_TOKEN,
     ("docs/operations/http-api.md", 64): _NEEDS_TOKEN,
     ("docs/operations/http-api.md", 105): _NEEDS_TOKEN,
     ("docs/operations/http-api.md", 170): _NEEDS_TOKEN,
     ("docs/operations/mcp.md", 121): _NEEDS_TOKEN,
+    ("docs/operations/running.md", 55): "refuses `--no-auth` until you delete its `tokens.json`",
     ("docs/operations/wire-protocol.md", 15): _NEEDS_TOKEN,
     ("docs/operations/wire-protocol.md", 76): _NEEDS_TOKEN,
 }

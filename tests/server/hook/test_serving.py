@@ -11,7 +11,7 @@ import pytest
 import memoradb
 from memoradb.server.config import ServerConfig
 from memoradb.server.endpoint import Endpoint
-from memoradb.server.hook import NOTHING_SAID, OPTIONS, PROBE, QUIET, RECEIPT, SAID, SENDS_RECEIPT, STORE, serving
+from memoradb.server.hook import NOTHING_SAID, OPTIONS, PROBE, QUIET, RECEIPT, SAID, STORE, serving
 from tests.server.served import serve
 from tests.waiting import PATIENCE_SECONDS
 
@@ -33,7 +33,7 @@ def database():
 def reply(database, tmp_path):
     """Return a function that sends an event as a hook does, and returns the reply."""
 
-    async def send(event, *options, receipt=b"", seconds=PATIENCE_SECONDS):
+    async def send(event, *options, receipt=RECEIPT, seconds=PATIENCE_SECONDS):
         options = [*options, f"deadline={monotonic() + seconds}", f"cwd={tmp_path}"]
         raw = b"".join(OPTIONS + option.encode() for option in options) + OPTIONS * 2 + json.dumps(event).encode()
         hook, holder = socket.socketpair()
@@ -51,20 +51,11 @@ def reply(database, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("options", "receipt", "seconds", "is_delivered"),
-    [
-        ([SENDS_RECEIPT], RECEIPT, PATIENCE_SECONDS, True),
-        ([SENDS_RECEIPT], b"", PATIENCE_SECONDS, False),
-        ([SENDS_RECEIPT], RECEIPT, 0, False),
-        ([], b"", PATIENCE_SECONDS, True),
-        ([], b"", 0, False),
-        ([], RECEIPT, 0, False),
-    ],
+    ("receipt", "seconds", "is_delivered"),
+    [(RECEIPT, PATIENCE_SECONDS, True), (b"", PATIENCE_SECONDS, False), (RECEIPT, 0, False)],
 )
-def test_a_text_is_delivered_by_a_promised_receipt_or_else_by_being_in_time(
-    reply, options, receipt, seconds, is_delivered
-):
-    assert (RULE in reply(PROMPT, *options, receipt=receipt, seconds=seconds)) is (seconds > 0)
+def test_a_text_is_delivered_by_its_receipt(reply, receipt, seconds, is_delivered):
+    assert (RULE in reply(PROMPT, receipt=receipt, seconds=seconds)) is (seconds > 0)
     assert (RULE in reply(PROMPT)) is not is_delivered
 
 
