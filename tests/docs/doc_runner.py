@@ -104,7 +104,8 @@ class PageRun:
         self._replaced = {PORTS[name]: port for name, port in self._ports.items()}
         self._server = ExitStack()
         if "--listen" in text:
-            self._replaced |= {port: free_port() for port in set(re.findall(MEMBER_PORTS, text))}
+            ports = sorted(set(re.findall(MEMBER_PORTS, text)))  # in order, since the lowest address founds a cluster
+            self._replaced |= zip(ports, sorted((free_port() for _ in ports), key=str), strict=True)
             # Python finds the token of the page's servers in the home folder of its commands.
             self._server.enter_context(patch.dict(os.environ, HOME=str(directory)))
         self._database: Database | None = None
