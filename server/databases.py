@@ -201,9 +201,9 @@ class Databases:
         root = system.config.sync_directory
         self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
+        """The databases that are opening, open or closing."""
         self._room = asyncio.Lock()
         """Held by the first of the databases that wait for a place. Unlike a thread's lock, it serves in order."""
-        """The databases that are opening, open or closing."""
         self._visited: str | None = None
         """The database that only ``visit`` wants open. It has a place of its own."""
         self._opened = self._dropped = self._open_failures = self._handed_over = 0

@@ -262,17 +262,23 @@ def test_a_client_may_use_or_drop_a_database_during_its_run(statement, in_folder
 
 
 def test_the_server_reviews_by_itself_and_may_stop_during_a_run(in_folder, clock, monkeypatch):
-    has_begun = threading.Event()
+    has_begun, has_passed, review = threading.Event(), threading.Event(), retaining.Retaining.review
+
+    async def review_later(self):
+        if has_passed.is_set():  # days that pass in the middle of a review would look like a jump of the clock
+            await review(self)
 
     def wait_for_closing(database):
         has_begun.set()
         eventually(lambda: database.storage.supervisor.is_closing)
 
     monkeypatch.setattr(databases, "REVIEW_SECONDS", 0.01)
+    monkeypatch.setattr(retaining.Retaining, "review", review_later)
     with monkeypatch.context() as patch, in_folder() as server:
         patch.setattr(retaining, "_apply_rules", wait_for_closing)
         server.create("ada")
         clock.pass_days(31)
+        has_passed.set()
         eventually(has_begun.is_set)
     with in_folder() as server:
         eventually(lambda: server.metric("opened") and not server.metric("open"))
