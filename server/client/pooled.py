@@ -32,12 +32,21 @@ class PooledBackend(RemoteBackend, Generic[C]):
     def __init__(self, first: C, connections_max: int = CONNECTIONS_MAX) -> None:
         if type(connections_max) is not int or connections_max < 1:
             raise ConfigurationError(f"connections_max is a whole number, 1 or more, not {connections_max!r}.")
-        self.bookmark = first.bookmark
+        self._bookmark = first.bookmark
         self._latest = first
         """The connection that was used last. A new one starts with what this one knows of a cluster."""
         self._advancing = threading.RLock()
         self.pool = Pool[C](connections_max, first.timeout)
         self.pool.give_back(self.pool.add(first))
+
+    @property
+    def bookmark(self) -> int:
+        """Until a member's first result, the position of its greeting, from which a program may follow changes."""
+        return self._bookmark or self._latest.position
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None:
+        self._bookmark = position
 
     def after_fork(self, database: object) -> None:
         """Leave the connections and their transactions to the parent."""
@@ -49,15 +58,15 @@ class PooledBackend(RemoteBackend, Generic[C]):
 
     def _take(self, is_interrupted: Callable[[], bool] = bool) -> C:
         connection = self.pool.take(self._new_connection, is_interrupted)
-        connection.bookmark = self.bookmark
+        connection.bookmark = self._bookmark
         return connection
 
     def _give_back(self, connection: C) -> None:
         self._latest = connection
-        if connection.bookmark > self.bookmark:
+        if connection.bookmark > self._bookmark:
             with self._advancing:  # without a call; see ``core.locks``
-                if connection.bookmark > self.bookmark:
-                    self.bookmark = connection.bookmark
+                if connection.bookmark > self._bookmark:
+                    self._bookmark = connection.bookmark
         self.pool.give_back(connection)
 
     def with_connection(self, use: Callable[..., T], *arguments: Any) -> T:

@@ -180,9 +180,10 @@ def test_a_client_takes_its_first_bookmark_from_a_result_and_not_from_a_greeting
     with memoradb.connect(getattr(member, url)) as client:
         with pytest.raises(errors.MemQLError):
             client.execute("RETURN 1 / 0", read="stale")
-        assert client.bookmark == 0
+        assert connection_of(client).bookmark == 0
+        assert client.bookmark == member.database.storage.position  # which is where new changes begin
         client.execute("RETURN 1")
-        assert client.bookmark == member.database.storage.position
+        assert connection_of(client).bookmark == member.database.storage.position
 
 
 def test_a_transaction_that_only_reads_adds_nothing_to_the_log(member: Served) -> None:
