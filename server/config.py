@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import ipaddress
+import os
 import re
 from dataclasses import dataclass, field
+from typing import Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ConfigurationError
+
+_OF_THIS_PROCESS: Final = os.urandom(24).hex()
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +28,11 @@ class ServerConfig:
     wire_port: int = 7688
     mcp_port: int = 9090
     token: str | None = field(default=None, repr=False)
+    stand_in: str = field(default=_OF_THIS_PROCESS, repr=False)
+    """What a browser's cookie holds in place of the owner's token.
+
+    The browser also sends it to the next program on the port, so it must be worthless once this process has ended.
+    """
     query_timeout_ms: int = limits.QUERY_TIMEOUT_MS
     body_bytes_max: int = limits.HTTP_BODY_BYTES_MAX
     grace_seconds: float = 5.0

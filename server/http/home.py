@@ -75,7 +75,7 @@ def send_page(handler: Handler, *, held: Contents | None = None, form: Form | No
         contents=held,
         shown=NAMES_MAX,
         form=form,
-        takes_owner_token=endpoint.is_owner_token(endpoint.config.token or ""),
+        takes_owner_token=endpoint.system.takes_owner_token,
         has_users=bool(endpoint.authority.catalogue.users),
         needs_credential=endpoint.authority.required,
     )

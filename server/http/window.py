@@ -42,7 +42,7 @@ BUILT: Final = Path(__file__).parents[1] / "webui"
 MEDIA_TYPES: Final = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 COOKIE: Final = "memoradb"
-"""Holds a ticket or token, a colon, and the browser's id."""
+"""Holds a ticket, a token or the stand-in for the owner's, a colon, and the browser's id."""
 
 _BROWSER_ID: Final = re.compile(r"[0-9a-f]{32}")
 
@@ -91,7 +91,8 @@ def lead_to_window(handler: Handler, secret: str | Identity) -> None:
         # The salted hash gives a user the same path at each sign-in, so that open tabs go on.
         seed = (secret.user and secret.user.password) or value
     else:
-        value = seed = secret
+        server, seed = handler.endpoint.system, secret
+        value = server.config.stand_in if server.takes_owner_token and secret == server.config.token else secret
     path = f"/window/{place_of(seed, name)}/"
     # The cookie is a credential. With TLS, the browser must never send it unencrypted.
     secure = handler.base_url.startswith("https")
@@ -149,8 +150,14 @@ class WindowHandler(Handler):
         """The browsers that have signed in at this server."""
         return self.settings["browsers"]
 
+    def _secret(self) -> Secret:
+        server, cookie = self.endpoint.system, self.cookie
+        if server.takes_owner_token and hmac.compare_digest(cookie.encode(), server.config.stand_in.encode()):
+            return server.config.token
+        return self.browsers.find(cookie) or cookie
+
     def authenticate(self) -> None:
-        secret = self.browsers.find(self.cookie) or self.cookie
+        secret = self._secret()
         if not opens(self.endpoint, secret):
             hint = "Sign in at the server's address, or open the link from `memoradb window`."
             raise AuthenticationError("This browser is not signed in.", hint=hint)

@@ -80,7 +80,7 @@
     {:else if live.connection === 'refused'}
       <p role="alert">
         <b>This browser is not signed in.</b> <a href={serverPath}>Sign in</a>, or open the link that
-        <code>memoradb window</code> prints.
+        <code>memoradb window</code> or <code>memoradb serve</code> prints.
       </p>
     {:else if live.connection === 'forbidden'}
       <p role="alert"><b>You no longer have access to this database.</b></p>

@@ -31,7 +31,7 @@ from memoradb.server.token_file import token_in_environment
 from .serve import serve_until_stopped
 
 PORTS: Final = range(7690, 7700)
-"""The default ports. A restart takes the same one, so open windows reconnect."""
+"""The default ports. A restart takes the same one, so open windows go on."""
 
 BROWSER_SECONDS: Final = 15
 """Time that a browser has to read the file with a server's link."""
