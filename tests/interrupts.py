@@ -3,6 +3,7 @@
 CPython runs a signal's handler when a function starts and after a C function returns. These are the points.
 """
 
+import gc
 import signal
 import sys
 from itertools import count
@@ -23,6 +24,8 @@ def interrupted(work, point):
             signal.raise_signal(signal.SIGINT)
 
     sys.unraisablehook = lambda raised: ignored.append(raised.exc_type)  # Python ignores what a destructor raises
+    collects = gc.isenabled()
+    gc.disable()  # the finalizers of earlier garbage would shift the points
     try:
         sys.setprofile(watch)
         try:
@@ -33,5 +36,7 @@ def interrupted(work, point):
         return True
     finally:
         sys.unraisablehook = hook
+        if collects:
+            gc.enable()
     assert KeyboardInterrupt in ignored or next(passed) <= point, "the signal was lost"
     return KeyboardInterrupt in ignored
