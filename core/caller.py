@@ -123,7 +123,8 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
     elif (caller.is_read_only or is_read_only) and Need.WRITER in action.needs:
         who = f"The token `{caller.token}`" if caller.is_read_only and caller.token else "This connection"
         who = f"The user `{caller.user}`" if caller.is_read_only and caller.user else who
-        problem = "the statement writes" if action is Action.WRITE else f"needs write access to {action.words}"
+        needed = "an administrator's rights" if Need.ADMIN in action.needs & caller.lacks else "write access"
+        problem = "the statement writes" if action is Action.WRITE else f"needs {needed} to {action.words}"
         message = f"{who} may only read, and {problem}."
     elif caller.is_restricted and Need.ALL_SPACES in action.needs:
         return outside_spaces(action.words)

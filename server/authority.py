@@ -217,7 +217,7 @@ class Authority:
             elif (token := self.catalogue.by_hash.get(token_hash(secret))) and token.user:
                 found = Identity(token.user, f"{token.user}:{token.name}", self.catalogue.users[token.user], token)
         if found is None:
-            hint = "Send it as `Authorization: Bearer ...`, or use memoradb.connect(url, token=...)."
+            hint = "Send it as `Authorization: Bearer ...`, or use --token-file or memoradb.connect(url, token=...)."
             if isinstance(secret, Identity):
                 raise AuthenticationError(
                     "The user's password has changed, or the user is gone.", hint="Sign in again."

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
+from difflib import get_close_matches
 from functools import cache
 from typing import Any, Final, NamedTuple, TypeVar
 
 from msgspec import inspect
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memql.syntax.suggest import did_you_mean
+from memoradb.memql.syntax.suggest import closest
 
 T = TypeVar("T")
 
@@ -52,7 +53,10 @@ def drop_unknown_fields(shape: Any, given: object) -> None:
 def _unknown(name: object, known: Collection[str], noun: str, place: str = "") -> ArgumentError:
     shown, where = str(name)[:100].encode("utf-8", "replace").decode(), f" in `{place}`" if place else ""
     listed = f"The {noun}s are `{'`, `'.join(known)}`." if known else f"This request takes no {noun}s."
-    return ArgumentError(f"There is no {noun} `{shown}`{where}.", hint=did_you_mean(shown, known) or listed)
+    # `timeout` is too far from `timeout_ms` for a misspelling, and `params` from `parameters`.
+    nearest = closest(shown, known) or next(iter(get_close_matches(shown, known, n=1)), None)
+    hint = f"Did you mean `{nearest}`?" if nearest else listed
+    return ArgumentError(f"There is no {noun} `{shown}`{where}.", hint=hint)
 
 
 class _Fields(NamedTuple):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import stat
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -42,6 +44,19 @@ def read_owner_token(path: str) -> str:
         if sys.platform != "win32" and os.stat(path).st_mode & 0o077:
             raise ConfigurationError(f"The token file {path} is open to other users.")
     except ConfigurationError as error:
-        error.hint = "Without that file, the server makes one when it starts. Or give it a token in MEMORADB_TOKEN."
+        error.hint = "Stop the server, delete the file if it is there, and start it again. It makes a new token."
         raise
     return token
+
+
+def exposure(path: str) -> str | None:
+    """Return a warning if every user of the machine can read a token file that the user has named.
+
+    Such a file is not refused, because containers get their secrets with that mode.
+    """
+    file = Path(path).resolve()
+    with suppress(OSError):
+        is_reachable = sys.platform != "win32" and all(folder.stat().st_mode & stat.S_IXOTH for folder in file.parents)
+        if is_reachable and file.stat().st_mode & stat.S_IROTH:
+            return f"Every user of this machine can read the token file {path}. Give it mode 600 with `chmod`."
+    return None

@@ -50,8 +50,7 @@ async def _account(session: Session) -> dict[str, Any]:
         "administers": session.may(Action.ADMINISTER),
     }
     if databases is None:
-        storage = session.database.storage
-        uuid = storage.uuid if storage.path else ""  # a store in memory has another one at each start
+        uuid = session.uuid if session.directory else ""  # a store in memory has another one at each start
     elif name == SYSTEM:
         return account
     elif refusal := server.authority.rights(identity, name).refusal:  # first, or it would tell which names exist

@@ -168,6 +168,11 @@ class Session(SessionRunner):
         """The database's directory, or None if it is in memory."""
         return self.database.storage.path
 
+    @property
+    def uuid(self) -> str:
+        """The id of the database's graph."""
+        return self.database.storage.uuid
+
     def restricted(self, space: str) -> Database:
         """Return one space of the database for an administrator, whose statements there may name any client."""
         self.authorize(Action.ADMINISTER, Request())

@@ -114,6 +114,21 @@ def memoradb_command(*arguments: str | Path) -> list[str | Path]:
     return [sys.executable, "-m", "memoradb", *arguments]
 
 
+def refused(*arguments: str | Path, env: dict[str, str] | None = None, status: int = 1) -> str:
+    """Run a command that must fail to start, and return its output."""
+    found = subprocess.run(
+        [str(a) for a in memoradb_command(*arguments)],
+        env=env or environment(),
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert found.returncode == status
+    assert "Traceback" not in found.stderr
+    return found.stderr
+
+
 class Ports:
     """Free ports and the corresponding command-line options."""
 

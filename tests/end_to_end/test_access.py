@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -18,10 +19,10 @@ from memoradb.core.errors import AuthenticationError, ConfigurationError
 from memoradb.server.owner_token import FILE
 from memoradb.server.tokens import add_token, revoke_token
 from memoradb.storage.opening.salvage import salvage
-from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
+from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, refused, running, served
 from tests.end_to_end.stranger import ports_of, refused_protocols
-from tests.end_to_end.test_serve import refused
 from tests.ports import free_port
+from tests.window.visitor import Visitor
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX modes and shells")
 
@@ -144,6 +145,16 @@ def test_the_owner_gets_in_by_every_way_also_after_a_restart(data):
     assert len(tokens) == 1 and (data / FILE).stat().st_mode & 0o777 == 0o600
 
 
+def test_a_browser_has_nothing_to_give_the_next_program_on_the_port(data):
+    with served(data, ports := Ports()):
+        token = (data / FILE).read_text().strip()
+        browser = Visitor(link := f"http://127.0.0.1:{ports.http}/?token={token}")
+        assert browser.store() == 200 and token not in browser.cookie
+    with served(data, ports):
+        assert browser.store() == 401
+        assert (again := Visitor(link)).store() == 200 and again.place == browser.place
+
+
 def test_only_the_owners_clients_name_themselves_in_the_history(data):
     with served(data, ports := Ports()):
         for token, principal in (None, "importer"), (add_token(str(data), "app"), "app"):
@@ -236,6 +247,21 @@ def test_all_servers_of_a_cluster_or_fleet_have_one_token(tmp_path, kind):
 
 
 # --- refusals
+
+
+def test_a_named_token_file_that_everybody_can_read_is_pointed_out(data):
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        (file := Path(folder, "token")).write_text("a token")
+        file.chmod(0o644)
+        os.chmod(folder, 0o755)
+        warning = f"Every user of this machine can read the token file {file}."
+        with served(data, ports := Ports(), "--token-file", file) as server:
+            assert warning in server.output
+            for folder_mode, file_mode in (0o755, 0o644), (0o700, 0o644), (0o755, 0o600):
+                os.chmod(folder, folder_mode)
+                file.chmod(file_mode)
+                done = command("query", "--url", ports.wire_url, "--token-file", file, "RETURN 1")
+                assert not done.returncode and (warning in done.stderr) == ((folder_mode, file_mode) == (0o755, 0o644))
 
 
 @pytest.mark.parametrize(("damage", "message"), [("empty", "is empty"), ("public", "is open to other users")])

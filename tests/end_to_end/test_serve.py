@@ -5,7 +5,6 @@ import json
 import os
 import signal
 import socket
-import subprocess
 import sys
 import threading
 from pathlib import Path
@@ -15,26 +14,11 @@ import pytest
 
 import memoradb
 from memoradb.storage.opening.check import check
-from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
+from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, refused, running, served
 from tests.server.ways_in import connect
 from tests.waiting import eventually
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
-
-
-def refused(*arguments: str | Path, env: dict[str, str] | None = None, status: int = 1) -> str:
-    """Run a command that must fail to start, and return its output."""
-    found = subprocess.run(
-        [str(a) for a in memoradb_command(*arguments)],
-        env=env or environment(),
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    assert found.returncode == status
-    assert "Traceback" not in found.stderr
-    return found.stderr
 
 
 def get(ports: Ports, path: str) -> Any:

@@ -184,6 +184,8 @@ def test_every_request_refuses_an_unknown_field_by_its_name_and_writes_nothing(u
 @pytest.mark.parametrize(
     ("method", "path", "body", "headers", "hint"),
     [
+        ("POST", "/query", {"query": WRITE, "params": {}}, {}, "Did you mean `parameters`?"),
+        ("POST", "/query", {"query": WRITE, "timeout": 1}, {}, "Did you mean `timeout_ms`?"),
         ("POST", "/query", {"query": WRITE, "origin": {"reasons": "x"}}, {}, "Did you mean `reason`?"),
         ("POST", "/query", {"query": WRITE}, {"memoradb-space": "a"}, "Did you mean `Memoradb-Spaces`?"),
         ("POST", "/query", {"query": WRITE}, {"Memoradb_Spaces": "a"}, "Did you mean `Memoradb-Spaces`?"),

@@ -88,9 +88,10 @@ def test_open_connections_lose_access_when_tokens_change(stored: Served, tmp_pat
 def test_a_transaction_is_listed_with_its_principal_and_usable_only_by_it(stored: Served, tmp_path: Path) -> None:
     ada, bo = (add_token(str(tmp_path), name) for name in ("ada", "bo"))
     name = stored.request("POST", "/api/v1/transactions", {}, header(ada)).json()["id"]
+    bodies = {f"/api/v1/transactions/{name}/{end}": {} for end in ("commit", "rollback")}
     body = {"query": "RETURN 1", "transaction": name}
-    for path in ("/query", f"/api/v1/transactions/{name}/commit", f"/api/v1/transactions/{name}/rollback"):
-        assert stored.request("POST", path, body, header(bo)).json()["error"] == TransactionClosed.__name__
+    for path, given in {"/query": body, **bodies}.items():
+        assert stored.request("POST", path, given, header(bo)).json()["error"] == TransactionClosed.__name__
     with memoradb.connect(stored.wire_url, token=bo) as client:
         for _ in range(4):
             rows = client.execute("SHOW TRANSACTIONS YIELD principal, transactionId").rows

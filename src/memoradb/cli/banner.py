@@ -7,6 +7,7 @@ import sys
 from memoradb.core.version import __version__
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.proxy import Contents
+from memoradb.server.token_file import exposure
 
 from .access import Access
 from .examples import OF_ANY_GRAPH, OF_SEVERAL, OF_THE_SAMPLE, example_lines, token_in_shell
@@ -17,7 +18,7 @@ def announcement(config: ServerConfig, access: Access, place: str, contents: Con
     held = f"{contents.nodes:,} nodes, {contents.relationships:,} relationships" if contents else "the databases"
     lines = [f"MemoraDB {__version__}: {held} in {place}", *_services(config)]
     token = config.token if access.is_owners and sys.stdout.isatty() else None  # a log must hold no secret
-    lines += _authentication(access, token)
+    lines += _authentication(config, access, token)
     if not (config.tls_certificate or is_loopback(config.host)):
         lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
     is_sample = contents is not None and "Module" in contents.labels
@@ -56,11 +57,16 @@ def _services(config: ServerConfig) -> list[str]:
     return lines
 
 
-def _authentication(access: Access, token: str | None) -> list[str]:
+def _authentication(config: ServerConfig, access: Access, token: str | None) -> list[str]:
     if access.is_open:
         return ["Authentication is off: every program and user of this machine can read and write."]
     if not access.is_owners:
-        return ["Authentication is on: clients must present a token, or a user's password."]
+        lines = ["Authentication is on: clients must present a token, or a user's password."]
+        if config.token is None:
+            lines.append("  The examples read a token from MEMORADB_TOKEN. `memoradb token add` makes one.")
+        if warning := access.token_file and exposure(access.token_file):
+            lines.append(warning)
+        return lines
     return [
         f"Authentication is on. The token is {f'{token}, and is kept ' if token else ''}in {access.token_file}",
         *["  Your own commands and memoradb.connect find it by themselves."] * access.is_listed,

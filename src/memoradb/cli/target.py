@@ -52,10 +52,13 @@ def opened(
         raise click.UsageError("--user and --ca-file need --url.")
     if token_file := given.get("memoradb.token_file"):
         from memoradb.server.client.assistant import Remote
+        from memoradb.server.token_file import exposure
 
         if url is None:
             raise click.UsageError("--token-file needs --url.")
-        token = Remote(url, os.path.expanduser(token_file)).token()
+        token = Remote(url, token_file := os.path.expanduser(token_file)).token()
+        if warning := exposure(token_file):
+            click.echo(warning, err=True)
     if user is not None:
         token, password = (
             None,
