@@ -277,6 +277,8 @@ class Told:
         """The new facts that are not settled yet."""
         self.superseded: set[str] = set()
         """Ids of the memories that this call has replaced."""
+        self._told_as_sets: set[str] = set()
+        """Ids of the new facts whose predicate was not functional at their turn."""
 
     @cached_property
     def _ahead(self) -> dict[tuple[str, str, str], list[DateTime]]:
@@ -304,6 +306,7 @@ class Told:
             return None
         self._waiting.setdefault(topic, []).append(fact)
         if not predicate.is_functional:
+            self._told_as_sets.add(fact.id)
             return None
         if topic not in self._known:
             self._known[topic] = _read(self._call, self._names(space), _SOME, topic, predicate)
@@ -336,4 +339,6 @@ class Told:
             if old.is_superseded and old.ended_by and old.status in CURRENT and not old.is_locked:
                 first, last = old.span
                 overtaken += ((fact.id, old.id) for fact in new if first < fact.span[0] < last)
-        return Settled(changed, {fact.id: disputed.get(fact.id, []) for fact in new}, overtaken)
+        # As in separate calls, a conflict is that of the item which declared the predicate, not of earlier ones.
+        contradicted = {fact.id: [] if fact.id in self._told_as_sets else disputed.get(fact.id, []) for fact in new}
+        return Settled(changed, contradicted, overtaken)

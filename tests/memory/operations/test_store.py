@@ -83,6 +83,17 @@ def test_several_at_once_are_the_same_as_one_by_one(two_stores: Any, items: list
     assert told(at_once) == told(one_by_one)
 
 
+def test_the_item_that_declares_a_predicate_reports_the_conflict_with_an_earlier_item():
+    fact = {"subject": "Ada", "predicate": "drinks", "valid_from": "2024-01-01"}
+    items = [
+        fact | {"content": "one", "object": "tea"},
+        fact | {"content": "two", "object": "milk", "functional": True},
+    ]
+    with a_store() as db:
+        assert [stored.status for stored in db.memory.store_all(items)] == ["created", "conflict"]
+        assert db.execute("MATCH (m:Memory) RETURN DISTINCT m.status").rows == [("conflict",)]
+
+
 def test_nothing_but_a_text_is_needed():
     with a_store() as db:
         stored = db.memory.store("Ada likes tea")
