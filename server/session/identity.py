@@ -54,7 +54,7 @@ class SessionIdentity:
             endpoint: where the client came in.
             protocol: the label for counters and logs.
             secret: the token that the client presents, or the result of ``Authority.login``.
-            name: what the client calls itself. It is the principal, unless a credential other than the owner's names it.
+            name: what the client calls itself. It is the principal if it has no credential, or the owner's.
             address: the client's host or process.
             is_connection: whether transactions end with this session, instead of belonging to the token.
             is_model: whether a language model makes the requests.

@@ -125,11 +125,10 @@ def test_a_thread_that_the_hook_quoted_is_not_captured_again(db):
     assert said(db) == ["Why?"]
 
 
-def test_a_reply_to_no_typed_prompt_is_marked_also_if_it_was_interrupted(db):
+def test_a_reply_to_no_typed_prompt_answers_nothing_also_if_it_was_interrupted(db):
     capture(db, assistant("I will review it."), call("Read"), user("Only the tests."), assistant("Fine."))
-    assert db.execute("MATCH (m:Memory {unprompted: true}) RETURN m.content, m.branch").rows == [
-        ("I will review it.", None)
-    ]
+    unanswered = "MATCH (m:Memory {speaker: 'assistant'}) WHERE NOT (m)-[:ANSWERS]->() RETURN m.content, m.branch"
+    assert db.execute(unanswered).rows == [("I will review it.", None)]
 
 
 def test_a_session_may_open_with_what_the_user_once_typed_amid_talk(db):

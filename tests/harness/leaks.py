@@ -26,6 +26,8 @@ from .processor_time import descendants
 
 LIBRARY_THREADS: Final = ("AnyIO worker thread", "kinship-logs", "pytest_timeout")
 """The beginnings of the names of threads that a library keeps for the whole process, and that no test can end."""
+LIBRARY_PROCESS: Final = "multiprocessing.resource_tracker"
+"""Part of the command of the process that ``multiprocessing`` keeps until this one ends."""
 SHORT_WAIT_SECONDS: Final = 1.0
 """The wait before garbage is collected, which is costly. After the first leak of a run, it is also the last wait."""
 
@@ -134,7 +136,8 @@ def _is_alive(running: Running) -> bool:
     if isinstance(running, threading.Thread):
         return running.is_alive()
     with suppress(psutil.NoSuchProcess):
-        return running.is_running() and running.status() != psutil.STATUS_ZOMBIE
+        is_live = running.is_running() and running.status() != psutil.STATUS_ZOMBIE
+        return is_live and LIBRARY_PROCESS not in " ".join(running.cmdline())
     return False
 
 

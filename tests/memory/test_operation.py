@@ -148,13 +148,11 @@ def test_an_unknown_input_is_named_before_a_missing_one():
         db.memory.recall("tea", limt=1)
 
 
-def test_methods_are_in_snake_case_and_keep_their_earlier_names():
+def test_methods_are_in_snake_case():
     for name, declared in OPERATIONS.items():
         assert declared.method.islower()
         assert getattr(Memory, declared.method) is declared
-        newer = ("renameProject", "joinNames", "splitName", "undoRun", "readSource", "removeSource")
-        newer += ("setRetention", "applyRetention")
-        assert name in newer or getattr(Memory, name) is declared
+        assert name == declared.method or not hasattr(Memory, name)
 
 
 def test_a_write_also_runs_on_a_release_whose_procedure_has_fewer_columns():
