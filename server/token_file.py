@@ -44,7 +44,7 @@ def read_owner_token(path: str) -> str:
         if sys.platform != "win32" and os.stat(path).st_mode & 0o077:
             raise ConfigurationError(f"The token file {path} is open to other users.")
     except ConfigurationError as error:
-        error.hint = "Stop the server, delete the file if it is there, and start it again. It makes a new token."
+        error.hint = "Delete the file if it is there. The server makes a new token when it next starts."
         raise
     return token
 

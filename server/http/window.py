@@ -159,7 +159,7 @@ class WindowHandler(Handler):
     def authenticate(self) -> None:
         secret = self._secret()
         if not opens(self.endpoint, secret):
-            hint = "Sign in at the server's address, or open the link from `memoradb window`."
+            hint = "Sign in at the server's address, or open the link that `memoradb window` or `serve` prints."
             raise AuthenticationError("This browser is not signed in.", hint=hint)
         self.session = Session(
             self.endpoint,

@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -133,6 +134,13 @@ def test_the_installer_changes_nothing_without_a_valid_token(options, home):
     error = cli("install", "cursor", "--yes", *options[:2]).exception
     assert isinstance(error, AuthenticationError) and "--token-file" in error.hint
     assert not home.exists()
+
+
+def test_the_doctor_says_how_to_replace_a_token_that_is_refused(options, home):
+    assert cli("install", "cursor", "--yes", *options).exit_code == 0
+    Path(options[options.index("--token-file") + 1]).write_text("another")
+    report = cli("doctor")
+    assert report.exit_code == 1 and f"{options[1]} refuses" in report.output and "--token-file" in report.output
 
 
 def test_the_window_command_leads_to_the_servers_window(served, options):

@@ -211,8 +211,10 @@ def test_a_server_with_another_credential_makes_no_token(data, credential):
     with memoradb.open(data) as db:  # the server has to ask this process for the users
         if credential == "user":
             db.execute(ADD_USER)
-        with served(data, ports := Ports(), env=environment(**variables)), pytest.raises(AuthenticationError):
-            nodes(ports.wire_url)
+        with served(data, ports := Ports(), env=environment(**variables)) as server:
+            with pytest.raises(AuthenticationError):
+                nodes(ports.wire_url)
+            assert (f"memoradb token add NAME --data {data}" in server.output) == (credential != "single token")
         assert "--no-auth is refused" in refused(
             "serve", "--data", data, *ports.options, "--no-auth", env=environment(**variables)
         )

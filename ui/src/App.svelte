@@ -76,7 +76,7 @@
   <header>
     <button class="skip" onclick={() => main.focus()}>Skip to the content</button>
     {#if live.connection === 'lost'}
-      <p role="alert"><b>No connection to MemoraDB.</b> This page goes on when it is back, and keeps what you typed.</p>
+      <p role="alert"><b>No connection to MemoraDB.</b> This page waits for it, and keeps what you typed.</p>
     {:else if live.connection === 'refused'}
       <p role="alert">
         <b>This browser is not signed in.</b> <a href={serverPath}>Sign in</a>, or open the link that

@@ -26,7 +26,7 @@ from memoradb.clients.setup.entries import Hook, SlotTaken
 from memoradb.clients.setup.files import File, OwnFile, SharedFile, shown
 from memoradb.clients.setup.launch import access_warning, shell_line
 from memoradb.core.clock import monotonic
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import AuthenticationError, MemoraDBError
 from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.local_paths import is_same
 from memoradb.core.own_store import remote_store
@@ -36,6 +36,7 @@ from memoradb.memory.operations import health
 from memoradb.server.client.assistant import Remote
 from memoradb.server.client.releases import check_server
 from memoradb.server.hook import PROBE, REMOTE
+from memoradb.server.token_file import VARIABLE as TOKEN_VARIABLE
 from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
@@ -134,7 +135,9 @@ class Doctor(ExitStack):
                 raise Problem(problem)
             _check_holder(store)
         if (key := repr((server, added))) not in self._tools:
-            if not remote.url:
+            if remote.url:
+                _check_token(remote, of_server.get(TOKEN_VARIABLE))
+            else:
                 _check_key(store, of_server)
             self._tools[key] = self._serve(server, of_server)
         for handler in handlers:
@@ -191,6 +194,16 @@ def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, pa
     told = text_at(reply, "error.message") or text_at((value_at(reply, "result.content") or [{}])[0], "text")
     silent = "It gives no answer. Run the command in its entry to see why."
     raise Problem(f"The server fails. {told or last_lines or silent}")
+
+
+def _check_token(remote: Remote, token: str | None) -> None:
+    try:
+        remote.accepted_token(token)
+    except AuthenticationError as error:
+        advice = "Run `memoradb install` again, with --url and --token-file."
+        raise Problem(f"{remote.url} refuses this assistant. {error.message} {advice}") from None
+    except MemoraDBError:
+        return  # the assistant's own server meets it next, in its own environment
 
 
 def _check_program(program: str, environment: dict[str, str], advice: str) -> None:

@@ -27,6 +27,8 @@ class Access:
         self.is_open: bool = settings.values["no_auth"]
         self.token_file: str | None = settings.values["token_file"]
         """The file of the single token, if that has one."""
+        self.tokens_directory = None if settings.values["store"] else directory
+        """Where ``memoradb token add`` makes a token for this server. A store's cache has none."""
         self.is_owners = False
         """Whether the single token is the owner's."""
         self.is_listed = False

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 
+from memoradb.clients.setup.launch import shell_line
 from memoradb.core.version import __version__
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.proxy import Contents
@@ -63,7 +64,10 @@ def _authentication(config: ServerConfig, access: Access, token: str | None) -> 
     if not access.is_owners:
         lines = ["Authentication is on: clients must present a token, or a user's password."]
         if config.token is None:
-            lines.append("  The examples read a token from MEMORADB_TOKEN. `memoradb token add` makes one.")
+            lines.append("  The examples read a token from MEMORADB_TOKEN.")
+        if config.token is None and access.tokens_directory:
+            adding = shell_line(["memoradb", "token", "add", "NAME", "--data", access.tokens_directory], "powershell")
+            lines.append(f"  To make one: {adding}")
         if warning := access.token_file and exposure(access.token_file):
             lines.append(warning)
         return lines
