@@ -26,6 +26,8 @@ from .processor_time import descendants
 
 LIBRARY_THREADS: Final = ("AnyIO worker thread", "kinship-logs", "pytest_timeout")
 """The beginnings of the names of threads that a library keeps for the whole process, and that no test can end."""
+TIMER_THREAD: Final = "memoradb-timer"
+"""All engines share it, and whether it runs depends on the moment. tests/test_threads_and_handles.py checks its end."""
 LIBRARY_PROCESS: Final = "multiprocessing.resource_tracker"
 """Part of the command of the process that ``multiprocessing`` keeps until this one ends."""
 SHORT_WAIT_SECONDS: Final = 1.0
@@ -126,7 +128,8 @@ class LeakCheck:
 def _running() -> set[Running]:
     # A thread that was not started by `threading` stays in its list for ever, once it has asked for its own name.
     threads = [thread for thread in threading.enumerate() if not isinstance(thread, threading._DummyThread)]
-    found: set[Running] = {thread for thread in threads if not thread.name.startswith(LIBRARY_THREADS)}
+    shared = (*LIBRARY_THREADS, TIMER_THREAD)
+    found: set[Running] = {thread for thread in threads if not thread.name.startswith(shared)}
     if os.name != "nt":  # there, each list of processes is costly
         found.update(descendants())
     return found
