@@ -27,7 +27,7 @@ from .processor_time import descendants
 LIBRARY_THREADS: Final = ("AnyIO worker thread", "kinship-logs", "pytest_timeout")
 """The beginnings of the names of threads that a library keeps for the whole process, and that no test can end."""
 TIMER_THREAD: Final = "memoradb-timer"
-"""All engines share it, and whether it runs depends on the moment. tests/test_threads_and_handles.py checks its end."""
+"""All engines share it, and whether it runs depends on the moment."""
 LIBRARY_PROCESS: Final = "multiprocessing.resource_tracker"
 """Part of the command of the process that ``multiprocessing`` keeps until this one ends."""
 SHORT_WAIT_SECONDS: Final = 1.0
