@@ -294,6 +294,11 @@ def test_no_auth_is_refused_where_other_machines_could_connect(data):
     assert "Refusing to listen" in refused(*arguments)
 
 
+def test_no_auth_is_refused_beside_an_identity_provider(data):
+    provider = "--oidc-issuer", f"http://127.0.0.1:{free_port()}", "--oidc-audience", "memoradb"
+    assert "--no-auth is refused" in refused("serve", "--data", data, *provider, *Ports().options, "--no-auth")
+
+
 @pytest.mark.parametrize("is_revoked", [False, True])
 def test_a_copy_of_a_store_with_tokens_cannot_be_opened_to_all(data, is_revoked):
     backup, copies = data.with_name("backup"), [data.with_name(name) for name in ("restored", "salvaged")]
