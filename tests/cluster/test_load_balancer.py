@@ -42,11 +42,11 @@ def url(cluster, tmp_path):
 
 
 def test_kills_of_members_cause_no_duplicate_and_no_refusal(cluster, url, tmp_path):
-    written, is_done = [], threading.Event()
+    written, is_done, token = [], threading.Event(), cluster.members[0].token
 
     def write(client_number):
         while not is_done.is_set():
-            with memoradb.connect(url, retry_seconds=120) as client:
+            with memoradb.connect(url, token=token, retry_seconds=120) as client:
                 for _ in range(1 if client_number % 2 else 20):  # a client's first write is repeated too
                     row = {"key": os.urandom(8).hex()}
                     if client_number:
@@ -76,6 +76,6 @@ def test_kills_of_members_cause_no_duplicate_and_no_refusal(cluster, url, tmp_pa
             is_done.set()
     assert [writer.result() for writer in writers] == [None] * 6
     assert has_lost_requests
-    with memoradb.connect(url, read="linearizable", retry_seconds=120) as client:
+    with memoradb.connect(url, token=token, read="linearizable", retry_seconds=120) as client:
         assert client.execute("MATCH (n:Balanced) RETURN n.key ORDER BY n.key").column("n.key") == sorted(written)
         assert client.execute("RETURN size($text)", {"text": "x" * 3_000_000}).value() == 3_000_000
