@@ -9,7 +9,7 @@
   import Switch from './Switch.svelte';
   import Toast from './Toast.svelte';
   import { serverPath } from './lib/account';
-  import { undo } from './lib/changes.svelte';
+  import { changes, undo } from './lib/changes.svelte';
   import { keys } from './lib/keys.svelte';
   import { follow, live } from './lib/live.svelte';
   import { load } from './lib/load.svelte';
@@ -92,7 +92,7 @@
     <Bar {view} {waitingIn} />
   </header>
   <Menu {view} {waitingIn} onhelp={() => help.open()} />
-  <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0}>
+  <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0 || changes.isBusy}>
     {#await view.load()}<Loading />{:then loaded}<loaded.default />{:catch}{@render failure()}{/await}
   </main>
 </div>

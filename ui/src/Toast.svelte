@@ -7,7 +7,7 @@
     <p>
       <span>{toast.text}</span>
       {#if toast.action}<button onclick={toast.action[1]}>{toast.action[0]}</button>{/if}
-      {#if toast.transaction}<button onclick={() => undo(toast.transaction)}>Undo <kbd>Z</kbd></button>{/if}
+      {#if toast.canUndo}<button onclick={() => undo()}>Undo <kbd>Z</kbd></button>{/if}
     </p>
   {/if}
 </div>

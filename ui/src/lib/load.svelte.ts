@@ -1,8 +1,19 @@
 // Data that a component shows, kept up to date. Create loaders while the component initialises.
 
-import { untrack } from 'svelte';
+import { tick, untrack } from 'svelte';
 import { inBackground, type Failure } from './api';
 import { live, type Counter } from './live.svelte';
+
+/** The reads that are under way because of something that the user did. */
+const awaited = new Set<Promise<unknown>>();
+
+/** Wait until every component shows what it has asked for, including what the answers make it ask for. */
+export async function whenLoaded(): Promise<void> {
+  do {
+    await Promise.all(awaited);
+    await tick();
+  } while (awaited.size);
+}
 
 class Loader<T> {
   /** The latest answer. It stays while the next one loads, and if that fails. */
@@ -21,7 +32,8 @@ class Loader<T> {
     $effect(() => {
       void live.edits;
       this.loading = true;
-      this.#take(read());
+      const taking = this.#take(read()).finally(() => awaited.delete(taking));
+      awaited.add(taking);
     });
     $effect(() => {
       if (!this.#running && live[follows] !== this.#version) untrack(() => this.#take(inBackground(read)));

@@ -76,7 +76,9 @@
     {:else if entry.undone}
       <span class="tag">undone</span>
     {:else if !isQuestion && !isByRetention && entry.total}
-      <button class="quiet" onclick={() => undo(entry.transaction)}><Icon name="undo" /> Undo</button>
+      <button class="quiet" onclick={() => undo({ summary: 'That change.', transaction: entry.transaction })}>
+        <Icon name="undo" /> Undo
+      </button>
       {#if isByClient}<button class="quiet" onclick={undoSince}>Undo all down to here</button>{/if}
     {/if}
   </div>

@@ -2,10 +2,10 @@
 <script lang="ts">
   import { call, type Answer, type Item } from '../../lib/api';
   import { who } from '../../lib/captions';
-  import { change, say } from '../../lib/changes.svelte';
+  import { change } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
   import { load } from '../../lib/load.svelte';
-  import { exact, moment } from '../../lib/words';
+  import { count, exact, moment } from '../../lib/words';
 
   type Values = Record<string, string | undefined>;
   type Revision = Item<History['revisions']>;
@@ -43,10 +43,8 @@
     return kept.answer;
   });
 
-  async function undo({ transaction: number }: Revision) {
-    const undone = await change('undo', { number }, 'Undone.');
-    if (undone?.ids?.[1]) say(`Undone, for all ${undone.ids.length} memories of that change.`, undone.transaction);
-  }
+  const undo = ({ transaction: number }: Revision) =>
+    change('undo', { number }, ({ ids = [] }) => `Took back a change of ${count(ids.length, 'memory', 'memories')}.`);
 
   function deed({ change, tool, before = {}, after = {} }: Revision): string {
     if (change === 'created') return 'stored it';

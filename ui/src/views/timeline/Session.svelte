@@ -7,7 +7,7 @@
 
 <script lang="ts">
   import { call } from '../../lib/api';
-  import { change, say } from '../../lib/changes.svelte';
+  import { change } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { load } from '../../lib/load.svelte';
   import Title from '../../lib/Title.svelte';
@@ -32,17 +32,15 @@
   });
   const { memories = [] } = $derived(longer.value ?? conversation);
 
-  async function undoSession() {
-    const undone = await change('undoSession', { session, reason: 'Undid a whole conversation' }, '');
-    if (!undone) return;
-    const { retracted = [], restored, kept, transaction } = undone;
+  function outcome({ retracted = [], restored, kept }: Answer<'undoSession'>): string {
     const parts = [
       `Removed ${count(retracted.length, 'memory', 'memories')}.`,
       restored && `Revived ${figure(restored.length)}.`,
       kept && `Kept ${figure(kept.length)}: locked, or also said elsewhere.`,
     ];
-    say(parts.filter(Boolean).join(' '), transaction);
+    return parts.filter(Boolean).join(' ');
   }
+  const undoSession = () => change('undoSession', { session, reason: 'Undid a whole conversation' }, outcome);
 </script>
 
 <article tabindex="-1">
