@@ -53,6 +53,7 @@ from .operations.retention import RetentionPreview as RetentionPreview
 from .operations.retention import RetentionRun as RetentionRun
 from .operations.review import Case as Case
 from .operations.review import Decided as Decided
+from .operations.review import KeptAll as KeptAll
 from .operations.review import Review as Review
 from .operations.sessions import Conversation as Conversation
 from .operations.sessions import Timeline as Timeline

@@ -48,6 +48,11 @@ def _note(call: Call, changed: list[str]) -> str | None:
     stale = readable.compress([slot in affected and is_in_use(call, *state) for slot, *state in paced(states)])
     if not len(stale):
         return None
+    if call.is_by_window:
+        ((_, text),) = read(call, stale[:1], "content")
+        if len(stale) == 1:
+            return f"1 memory rests on it and may be stale: “{excerpt(str(text))}”"
+        return f"{len(stale):,} memories rest on it and may be stale, such as “{excerpt(str(text))}”"
     corrector, names = Corrector(call), list[str]()
     for slot, id, text in read(call, stale[:_NAMED_MAX], "id", "content"):
         names.append(f"{id} {quoted(excerpt(safe_to_quote(str(text))))}" if corrector.is_shown(slot) else str(id))

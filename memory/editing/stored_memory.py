@@ -21,6 +21,21 @@ from ..storing.keys import key_after_edit, named_times
 _MEMORY: Final = """\
 MATCH (m:Memory {id: $id})
 RETURN id(m), m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
+_VERSIONS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id, m {.version}"
+
+
+def check_versions(call: Call, ids: Iterable[str], expected: list[int] | None) -> None:
+    """Raise ``ArgumentError`` if a memory is not at its ``expected`` version. Without those, nothing is checked."""
+    if expected is None:
+        return
+    ids = list(ids)
+    if len(expected) != len(ids):
+        raise ArgumentError("`expected` has one version for each of the `ids`.")
+    rows: list[Any] = call.rows(_VERSIONS, ids=ids)
+    versions = {id: version_of(values) for id, values in rows}
+    for id, version in zip(ids, expected, strict=True):
+        if versions.get(id) != version:
+            StoredMemory(call, id).check(version, overrides_lock=True)
 
 
 class StoredMemory:
@@ -78,7 +93,7 @@ class StoredMemory:
         """Raise ``ArgumentError`` if the memory is no longer in use at the ``expected`` version, or is locked."""
         if expected is not None and expected != self.version:
             raise ArgumentError(
-                f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
+                f"Memory `{self.id}` has changed: it is no longer at version {expected} but at {self.version}.",
                 hint=f"It says now: {self.values['content'][:200]}",
             )
         if expected is not None and not self.is_current_or_lapsed and self.status != "pending":

@@ -8,6 +8,7 @@ of values. It also fails if a later decision, derivation or repetition rests on 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence, Set
+from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
@@ -71,6 +72,7 @@ UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
   AND coalesce(other.space, '') = coalesce(m.space, '')
 RETURN node, id(r), id(other), other.id"""
+_REVIEW_MARKS: Final = "MATCH (m:Memory) WHERE m.reviewed_earlier = true RETURN id(m) ORDER BY id(m) DESC"
 _REPEATED: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
@@ -317,6 +319,9 @@ class _Undoing:
             raise ArgumentError("Only a person can place or release a hold.")
         if before.get("held") and view.item(Element.NODE, slot, "held"):
             values["held"] = True  # a hold is no reason to refuse a state that the memory has had while on hold
+        was_new = before.get("reviewed") is None and before.get("status") == "active"
+        if mine.tool == "memory.decide" and was_new and node in self._kept_since:
+            values["reviewed"] = False  # it returns to the review
         if "trust" in values:
             values["own_trust"] = None
         if TYPE in names:
@@ -324,6 +329,16 @@ class _Undoing:
             parts += [f"SET m:{before[TYPE]}"] if before[TYPE] else []
             self._call.rows(" ".join((_MEMORY, *parts)), id=node)
         return with_stale_vectors(values)
+
+    @cached_property
+    def _kept_since(self) -> range:
+        """The ids of the nodes that count as reviewed only because of a ``keep_all`` after the transaction."""
+        marks: list[Any] = [node for (node,) in self._call.rows(_REVIEW_MARKS)]
+        newest_earlier = next((node for node in marks if not self._is_marked_since(node)), -1)
+        return range(newest_earlier + 1, marks[0] + 1 if marks else 0)
+
+    def _is_marked_since(self, node: int) -> bool:
+        return any("reviewed_earlier" in _different(version.before, version.after) for version in self._versions(node))
 
     def _put_back_links(self) -> None:
         """Find relationships by their ends, since one that an undo restored has a new id."""

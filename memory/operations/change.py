@@ -12,7 +12,7 @@ from ..activity.question_log import TURN_US, Period
 from ..call import Call
 from ..editing.changes import correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
 from ..editing.foreign import check_voice, promotes_foreign
-from ..editing.stored_memory import StoredMemory
+from ..editing.stored_memory import StoredMemory, check_versions
 from ..graph.metadata import members_of
 from ..inputs import Moment
 from ..model.cues import tidied
@@ -24,6 +24,7 @@ from ..search.similar import Similar
 from ..storing.keeping_out import note_forgetting
 from ..storing.withholding import WAITS_AS_FOREIGN
 from ..text.secrets import Keep, Masked
+from .curate import Expected
 from .review import Decided, decide
 
 _WHOLE_MESSAGE: Final = "The whole message is removed. If a part of it is still true, store that part."
@@ -31,6 +32,13 @@ _KEPT_OUT: Final = (
     "MemoraDB's hook will not capture this {}, and hides what it has of it when this turn ends. "
     "Memories that were stored {} stay, and so does the client's own history."
 )
+_EACH: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})"
+_REMOVED: Final = {
+    "archive": f"{_EACH} WHERE m.status IN ['archived', 'retracted'] RETURN id",
+    "retract": f"{_EACH} WHERE m.status = 'retracted' RETURN id",
+    "hide": f"{_EACH} WHERE m.hidden RETURN id",
+}
+"""For each mode of ``forget``, the memories that it would leave as they are."""
 _EXTENTS: Final = {
     "turn": ("turn", "in other turns"),
     "previous": ("turn or the one before it", "in other turns"),
@@ -177,6 +185,7 @@ class Forgotten(Written):
     note: Annotated[str | None, "What `keep_out` does, or what became of the messages that repeat it."] = None
     repeats: Repeats = None
     withheld_with: Annotated[list[str], "After `hide`, ids of what is withheld too."] = field(default_factory=list)
+    unchanged: Annotated[bool | None, "True if it had been removed in this way already."] = None
 
 
 @operation(writes=True)
@@ -190,6 +199,7 @@ def forget(
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
     *,
     keep_out: Annotated[KeptOut | str | None, "Do not remember this turn, the previous too, or the session."] = None,
+    expected: Expected = None,
 ) -> list[Forgotten]:
     """Remove memories, so that they are no longer recalled. If one fails, none is changed.
 
@@ -199,7 +209,12 @@ def forget(
     if ids is None and keep_out is None:
         raise ArgumentError("`memory.forget` needs `ids`, or `keep_out`.")
     call.forgets = True
+    check_versions(call, ids or [], expected)
+    unchanged = {id for (id,) in call.rows(_REMOVED[str(mode)], ids=list(ids))} if ids else set[str]()
     forgotten = _forget(call, ids, mode) if ids else []
+    for memory in forgotten:
+        if memory.id in unchanged:
+            memory.unchanged = True
     if keep_out or (call.is_by_model and mode == "hide"):
         note_forgetting(call, str(keep_out or "turn"), is_private=bool(keep_out))
         log, now_us = call.state.question_log, call.context.now_ns // 1_000

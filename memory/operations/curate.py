@@ -9,12 +9,13 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..editing.changes import merge_into, revive_one, set_flag
 from ..editing.splitting import split_off, wordings_of
-from ..editing.stored_memory import StoredMemory
+from ..editing.stored_memory import StoredMemory, check_versions
 from ..operation import Written, operation
 from ..text.secrets import Keep, Masked
 
 Ids = Annotated[list[str] | str, "Ids of the memories."]
 Reason = Annotated[str | None, "The reason for the change, recorded in the history."]
+Expected = Annotated[list[int] | None, "Fail unless the memories are at these versions."]
 
 
 class Merged(Written):
@@ -32,7 +33,7 @@ def merge(
     ids: Annotated[list[str], "Ids of two or more current memories of one project. The first one remains."],
     content: Annotated[str | None, "The merged text; by default that of the first memory."] = None,
     *,
-    expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
+    expected: Expected = None,
     reason: Reason = None,
     keep_secrets: Keep = False,
 ) -> Merged:
@@ -89,15 +90,13 @@ def read_current(
     call: Call, ids: list[str], expected: list[int] | None, *, pending: bool = False
 ) -> list[StoredMemory]:
     """Read memories, or raise ``ArgumentError`` unless all are current or ``pending``, at the ``expected`` versions."""
-    if expected is not None and len(expected) != len(ids):
-        raise ArgumentError("`expected` has one version for each of the `ids`.")
     memories = [StoredMemory(call, id) for id in ids]
-    for place, memory in enumerate(memories):
+    for memory in memories:
         if not memory.is_current_or_lapsed and not (pending and memory.values["status"] == "pending"):
             raise ArgumentError(
                 f"Memory `{memory.id}` is {memory.values['status']}, so it cannot be merged or decided on."
             )
-        memory.check(expected[place] if expected else None, overrides_lock=True)
+    check_versions(call, ids, expected)
     return memories
 
 
@@ -108,21 +107,38 @@ class Marked(Written):
 
 
 @operation(writes=True)
-def pin(call: Call, ids: Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: Reason = None) -> Marked:
+def pin(
+    call: Call,
+    ids: Ids,
+    *,
+    pinned: Annotated[bool, "False unpins."] = True,
+    expected: Expected = None,
+    reason: Reason = None,
+) -> Marked:
     """Include memories in the briefing at each session's start, and in every result of `context`."""
+    check_versions(call, ids, expected)
     return Marked(set_flag(call, ids, "pinned", pinned))
 
 
 @operation(writes=True)
-def lock(call: Call, ids: Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: Reason = None) -> Marked:
+def lock(
+    call: Call,
+    ids: Ids,
+    *,
+    locked: Annotated[bool, "False unlocks."] = True,
+    expected: Expected = None,
+    reason: Reason = None,
+) -> Marked:
     """Protect memories from being changed, superseded or removed. No MCP tool can remove a lock.
 
     A later fact does not end a locked one, but is stored as a conflict.
     """
+    check_versions(call, ids, expected)
     return Marked(set_flag(call, ids, "locked", locked))
 
 
 @operation(writes=True)
-def revive(call: Call, ids: Ids, *, reason: Reason = None) -> Marked:
+def revive(call: Call, ids: Ids, *, expected: Expected = None, reason: Reason = None) -> Marked:
     """Bring removed, expired or superseded memories back into use."""
+    check_versions(call, ids, expected)
     return Marked([id for id in ids if revive_one(call, StoredMemory(call, id))])

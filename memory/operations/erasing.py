@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import shlex
 from collections import Counter
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
@@ -19,7 +20,7 @@ from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.access import Audience
 from ..model.changing import check_hold
-from ..operation import operation
+from ..operation import Skip, operation
 from ..operation_result import OperationResult
 from ..schema import ITEM
 from ..search.similar import SAME_SCORE_MIN, similar_to_each
@@ -66,7 +67,7 @@ class Erasure(OperationResult, Struct):
 
     erasure: Annotated[int | None, "Its number in `db.erasures`; none after a dry run."]
     total: Annotated[int, "Number of memories that go."]
-    memories: Annotated[list[Affected], "The first 100 of them."]
+    memories: Annotated[list[Affected], "The first 100 of them after `skip`."]
     others: Annotated[dict[str, int], "Number of other things that go, by kind."]
     related: Annotated[
         list[Affected], "Up to 100 memories that stay, but mention the name, rest on these or may say the same."
@@ -78,6 +79,7 @@ class Erasure(OperationResult, Struct):
     ] = 0
     near_matches: Annotated[list[Affected], "The first 100 of them; only in a dry run."] = []
     may_remain: Annotated[bool, "Nothing matches, but the files or copies may have it. `purge` cleans them."] = False
+    digest: Annotated[str | None, "Stands for what would go, as the value of `expected`; only in a dry run."] = None
 
 
 _KINDS: Final = {
@@ -112,6 +114,8 @@ def erase(
     reason: Annotated[str | None, "The reason, which the receipt keeps."] = None,
     dry_run: Annotated[bool, "Only show what would go."] = False,
     purge: Annotated[bool, "Purge the files and backups of deleted text, even if nothing matches."] = False,
+    expected: Annotated[str | None, "Fail unless the same goes as in the dry run with this `digest`."] = None,
+    skip: Skip = 0,
 ) -> Erasure:
     """Erase memories for good, from the store and its history, with all that came of them. This cannot be undone.
 
@@ -162,6 +166,9 @@ def erase(
         _check_one_space(choice)
     if ids and len(ids) <= _COMPARED_MAX:
         _take_repetitions(call, choice, nodes)
+    digest = _digest(choice)
+    if expected not in (None, digest):
+        raise ArgumentError("What would be erased has changed since the preview, so nothing was erased.")
     memories = choice.memories()
     for node in memories if source else ():
         if choice.going[node] == SELECTED and len({*map(source_in, node.last("sources") or ())}) > 1:
@@ -193,17 +200,18 @@ def erase(
         notes.append(
             f"Memories that only mention the name or a part of it stay ({len(mentions):,}). Erase by id or text."
         )
-    if spared := choice.spared():
+    spared = choice.spared()
+    if spared and not call.is_by_window:  # which lists them, with a button to include them
         notes.append(
             f"Matches inside a word or with other accents stay ({len(spared):,}). To erase them too, add "
             "`--within-words` (in Python, `within_words=True`)."
         )
     named_spaces = choice.spared_spaces() if dry_run and text and space is None else []
     for name in named_spaces[:LISTED_MAX]:
-        notes.append(
-            f"The space `{name}` stays, since the text is only a part of its name. To erase all of it, give "
-            f"`--space {shlex.quote(name)}` in place of `--text` (in Python, `space=`)."
-        )
+        how = f"give `--space {shlex.quote(name)}` in place of `--text` (in Python, `space=`)"
+        if call.is_by_window:
+            how = "choose that space in the list, without a search"
+        notes.append(f"The space `{name}` stays, since the text is only a part of its name. To erase all of it, {how}.")
     has_record = bool(memories) and call.state.question_log.oldest() is not None
     if has_record or others["recorded questions"] or len({node.space for node in memories}) > 1:
         notes.append(_LOSES_RECORD)
@@ -225,9 +233,12 @@ def erase(
         message = MAY_REMAIN if may_remain else "Nothing matches the selection, so nothing was erased."
         raise ArgumentError(message, hint=" ".join(notes[1:]) or None)
 
-    def listed(whys: dict[Node, str]) -> list[Affected]:
+    if call.is_by_window and HOW_TO_PURGE in notes:  # it has a button for that
+        notes.remove(HOW_TO_PURGE)
+
+    def listed(whys: dict[Node, str], skip: int = 0) -> list[Affected]:
         # The log keeps the answer to a request, so only a dry run, which commits nothing, has texts.
-        first = [(node, why) for node, why in whys.items() if node.kind == "Memory"][:LISTED_MAX]
+        first = [(node, why) for node, why in whys.items() if node.kind == "Memory"][skip : skip + LISTED_MAX]
         if not dry_run:
             return [Affected(str(node.last("id")), why) for node, why in first]
         return [Affected(str(n.last("id")), why, excerpt(str(n.last("content"))), n.space or None) for n, why in first]
@@ -236,8 +247,8 @@ def erase(
     linked = choice.related()
     if RESTS_ON_IT in linked.values():
         notes.append("What rests on an erased memory loses that evidence, and is not marked as stale for it. Check it.")
-    by_project = [node for node in memories[:LISTED_MAX] if text and choice.is_only_in(node, "project")]
-    going = listed(choice.going | dict.fromkeys(by_project, "the name of its project has the text"))
+    by_project = [node for node in memories[skip : skip + LISTED_MAX] if text and choice.is_only_in(node, "project")]
+    going = listed(choice.going | dict.fromkeys(by_project, "the name of its project has the text"), skip)
     related = listed(alike | linked | mentions)
     items = _items(choice) if dry_run else []
     near_matches = _near_matches(choice, spared, named_spaces) if dry_run else []
@@ -252,7 +263,25 @@ def erase(
         call.context.writer.put_note(*spared_note(erasure, len(spared)))
     if not dry_run:
         drop_prompts(call.state.engine.storage.vfs, prompts)
-    return Erasure(erasure, len(memories), going, +others, related, notes, items, len(spared), near_matches, may_remain)
+    return Erasure(
+        erasure=erasure,
+        total=len(memories),
+        memories=going,
+        others=+others,
+        related=related,
+        notes=notes,
+        items=items,
+        spared=len(spared),
+        near_matches=near_matches,
+        may_remain=may_remain,
+        digest=digest if dry_run else None,
+    )
+
+
+def _digest(choice: Choice) -> str:
+    """Hash the ids and versions of what goes. No text enters it, since the log keeps a request."""
+    going = sorted((node.id, str(node.last("version"))) for node in choice.going)
+    return hashlib.sha256(repr(going).encode()).hexdigest()[:32]
 
 
 def _check_one_space(choice: Choice) -> None:

@@ -14,13 +14,13 @@ from memoradb.core.temporal import DAY_NS, DateTime, at_instant
 
 from ..call import Call
 from ..editing.changes import set_end
-from ..editing.stored_memory import StoredMemory
+from ..editing.stored_memory import StoredMemory, check_versions
 from ..inputs import Moment
 from ..local_time import has_passed
 from ..model.changing import Edit
 from ..operation import Range, operation
 from ..operation_result import OperationResult
-from .curate import Ids, Marked, Reason
+from .curate import Expected, Ids, Marked, Reason
 
 
 class Expired(Marked):
@@ -56,12 +56,18 @@ def expire(
 
 @operation(writes=True)
 def hold(
-    call: Call, ids: Ids, *, held: Annotated[bool, "False releases the hold."] = True, reason: Reason = None
+    call: Call,
+    ids: Ids,
+    *,
+    held: Annotated[bool, "False releases the hold."] = True,
+    expected: Expected = None,
+    reason: Reason = None,
 ) -> Marked:
     """Keep memories from expiring, fading, and being removed or merged away.
 
     Unlike locked ones, they can be corrected and superseded. An expiry applies again after the release.
     """
+    check_versions(call, ids, expected)
     changes: list[tuple[StoredMemory, dict[str, Any]]] = []
     for memory in (StoredMemory(call, id) for id in dict.fromkeys(ids)):
         if bool(memory.values.get("held")) == held:

@@ -42,7 +42,7 @@ LISTED: Final = f"""\
 m.id AS id, left(toStringOrNull(m.content), {_FETCHED}) AS content, m.at AS at, id(m) AS node,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
-  m.hidden AS hidden, m.heading AS heading, m.key AS key, m.sources AS sources,
+  m.hidden AS hidden, m.held AS held, m.heading AS heading, m.key AS key, m.sources AS sources,
   [(m)-[:IN_SESSION]->(chat) | chat.id][0] AS note"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
 
@@ -77,6 +77,7 @@ class Listed(OperationResult, Struct):
     version: Annotated[int, "The value for `expected`."] = 1
     project: Annotated[str | None, "The project it belongs to."] = None
     hidden: Annotated[bool, "Whether it is kept from all models, because it was not to be kept."] = False
+    held: Annotated[bool, "Whether it is on hold."] = False
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
     stale: StaleMark = None
     is_cut: Annotated[bool, "Whether its text goes on."] = False
@@ -93,6 +94,7 @@ class Page(OperationResult, Struct):
         dict[str, dict[str, int]], "For state, client, source, space, project, speaker and trust: each value's total."
     ]
     memql: Annotated[str, "The statement that reads this page."]
+    is_widened: Annotated[bool, "Whether no memory has all words of the search, so that these have some."] = False
 
 
 @operation()
@@ -144,7 +146,8 @@ def browse(
     kept = "m, score" if searches else "m"
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(call, row) for row in call.rows(text, **parameters)]
-    return Page(memories, counts["state"].get(state, 0), counts, with_values(call, text, parameters))
+    is_widened = bool(groups and searches) and words != searches[0]
+    return Page(memories, counts["state"].get(state, 0), counts, with_values(call, text, parameters), is_widened)
 
 
 def _select_state(state: str, lapsed: str, any_has_lapsed: bool) -> list[str]:

@@ -39,7 +39,7 @@ from ..search.similar import TEXT_MAX
 from ..storing.withholding import policy_of
 from ..sync import undecided
 from ..text.secrets import Masked
-from .curate import Reason, merge, read_current
+from .curate import Expected, Reason, merge, read_current
 from .listing import LISTED, Listed, listed, with_values
 
 COMPARED_MIN: Final = 200
@@ -333,7 +333,7 @@ class Verdict(Choice):
 
 
 class Decided(Written):
-    """The result of ``decide`` and ``keep_all``."""
+    """The result of ``decide``."""
 
     ids: Annotated[list[str], "The given ids."]
     masked: Masked = None
@@ -350,7 +350,7 @@ def decide(
         "`keep`, `retract` or `archive` all; or keep the first, and retract (`prefer`), `supersede` or `merge` others.",
     ],
     *,
-    expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
+    expected: Expected = None,
     reason: Reason = None,
 ) -> Decided:
     """Decide a case of `review`. Proposed and pending memories that are kept become active, as do conflicting facts.
@@ -417,11 +417,18 @@ def _kept(call: Call, id: str) -> dict[str, Any]:
     return values
 
 
+class KeptAll(Decided):
+    """The result of ``keep_all``."""
+
+    kept: Annotated[int, "Number of memories that no longer wait."] = 0
+
+
 @operation(writes=True)
-def keep_all(call: Call, newest: Annotated[str, "The `newest` of a review."], reason: Reason = None) -> Decided:
+def keep_all(call: Call, newest: Annotated[str, "The `newest` of a review."], reason: Reason = None) -> KeptAll:
     """Keep all memories that were new at a review. Conflicts, and proposed, pending and due ones go on waiting."""
+    waiting = review.function(call, limit=0).total
     found = call.rows(_KEEP_EARLIER, id=newest)
     if not found:
         raise no_memory(call, newest)
     call.rows(_KEEP_CHANGED, node=found[0][0])
-    return Decided([newest])
+    return KeptAll([newest], kept=waiting - review.function(call, limit=0).total)

@@ -129,6 +129,8 @@ def _offered(schema: dict[str, Any], writes: bool) -> dict[str, Any]:
         inputs.pop("project", None)
     elif "project" in inputs:  # in a tool, the empty name does not select the global memories
         inputs["project"] = inputs["project"] | {"description": "Only memories of this project."}
+    if "ids" in inputs:  # a model is not told the versions of a list of memories
+        inputs.pop("expected", None)
     if "items" in inputs:
         inputs["items"]["items"] = _offered(inputs["items"]["items"], writes)
     return schema | {"properties": inputs}

@@ -237,3 +237,18 @@ def test_a_correction_tells_of_the_messages_that_repeat_it_and_they_show_their_m
     page.keyboard.press("Control+Enter")
     expect(page.get_by_role("status")).to_contain_text("Messages that repeat what it said (1)")
     expect(window(f"memories/{message}").get_by_text("This repeats what was taken back")).to_be_visible()
+
+
+def test_next_follows_an_assistants_answer_and_the_history_speaks_plainly(db, window):
+    db.memory.store_all([{"content": f"The ferry takes {number} cars and when"} for number in range(15)])
+    answer = db.memory.recall("When is the ferry?")
+    page = window(f"memories/{answer[0].id}?q=When is the ferry?")
+    article = page.get_by_role("article")
+    expect(article).to_contain_text(f"1 of {len(answer)}")
+    page.keyboard.press("j")
+    expect(article.locator(".text").first).to_contain_text(answer[1].content)
+    page.keyboard.type("rd")
+    expect(article).to_contain_text("removed it as not to be kept")
+    expect(article).not_to_contain_text("→")
+    page.keyboard.press("e")
+    expect(page.get_by_role("status")).to_contain_text("Only a memory in use can be corrected.")

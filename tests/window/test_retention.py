@@ -37,11 +37,14 @@ def test_the_rules_are_shown_with_what_is_due_kept_and_put_off(db, clock, window
     db.memory.set_retention(30)
     expect(page.get_by_role("table", name="Rules")).to_contain_text("30")
     expect(view).to_contain_text("The next run deletes 2 memories.")
-    expect(page.get_by_role("list", name="Examples")).to_contain_text("My cat is called <b>Miso</b>")
+    expect(page.get_by_role("list", name="Due memories")).to_contain_text("My cat is called <b>Miso</b>")
     expect(view).to_contain_text("1 memory stays until 16 March 2027")
     expect(page.get_by_role("table", name="Kept")).to_contain_text("pinned, locked or held")
     axe(page)
     assert db.execute("MATCH (m:Memory) RETURN count(*)").value() == 4
+
+    db.restricted("bo").memory.pin(db.memory.browse(search="Miso").memories[0].id)
+    expect(view).to_contain_text("Nothing is due.")
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])
@@ -61,8 +64,7 @@ def test_a_space_that_has_only_deleted_memories_is_purged(is_recorded, db, clock
     assert traces(tmp_path / "store", ["zorblaxitis"])
 
     page = window("memories?space=bo")
-    page.get_by_role("button", name="Remove all").click()
-    page.get_by_role("button", name="Erase for good").click()
+    page.get_by_role("button", name="Erase every trace").click()
     dialog = page.get_by_role("dialog", name="Erase for good")
     if not is_recorded:
         expect(dialog).to_contain_text("That space has no memories")

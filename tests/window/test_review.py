@@ -5,6 +5,7 @@ import re
 from playwright.sync_api import expect
 
 from memoradb.sample import memories
+from tests.window.browser import settle
 
 
 def test_each_case_is_decided_with_one_key_and_can_be_undone(db, window, axe):
@@ -132,3 +133,48 @@ def test_what_is_held_back_is_removed_with_the_same_dialog(db, window):
         page.keyboard.press(key)
         expect(page.get_by_role("link", name="Held back")).to_have_count(left)
     assert [db.memory.browse(state=state).total for state in ("hidden", "archived")] == [1, 1]
+
+
+def test_one_gesture_decides_one_case_and_undo_names_it(db, window):
+    db.memory.set_policy(sources=["external_tool"])
+    texts = ("Bo rows", "Tea is at five", "The office is in Rome", "Branches may be deleted")
+    db.memory.store_all([{"content": text, "source": "external_tool"} for text in texts])
+    page = window("review")
+    page.get_by_role("button", name="Yes, keep it").click()
+    expect(page.get_by_text("3 memories wait")).to_be_visible()
+    settle(page)
+    page.mouse.down(click_count=2)  # on the card that has taken its place
+    page.mouse.up(click_count=2)
+    page.keyboard.down("y")
+    expect(page.get_by_text("2 memories wait")).to_be_visible()
+    settle(page)
+    page.keyboard.down("y")  # held
+    page.keyboard.up("y")
+    page.keyboard.press("z")
+    expect(page.get_by_role("status")).to_contain_text("Undone: Kept: “The office is in Rome”")
+    assert [memory.content for memory in db.memory.recent()] == ["Branches may be deleted"]
+
+
+def test_a_waiting_memory_is_corrected_and_the_review_keeps_its_place(db, window):
+    db.memory.set_policy(sources=["external_tool"])
+    db.memory.store("Bo rows", source="external_tool")
+    db.memory.store_all([{"content": text} for text in ("The shop opens early", "Tea is at five", "Ada likes Rome")])
+    page = window("review")
+    question = page.get_by_role("region", name="The question")
+
+    def correct(text):
+        page.keyboard.press("e")
+        page.locator("textarea").fill(text)
+        page.keyboard.press("Control+Enter")
+        expect(page.locator("textarea")).to_have_count(0)
+        settle(page)
+
+    expect(question).to_contain_text("Bo rows")
+    correct("Bo sails")
+    assert [memory.content for memory in db.memory.browse(state="pending").memories] == ["Bo sails"]
+    page.get_by_role("link", name="Tea is at five").click()
+    expect(question).to_contain_text("Tea is at five")
+    correct("Tea is at six")
+    expect(question).to_contain_text("The shop opens early")
+    page.keyboard.press("m")
+    expect(page.get_by_role("status")).to_contain_text("Kept 2 new memories.")

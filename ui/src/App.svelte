@@ -15,7 +15,9 @@
   import { load } from './lib/load.svelte';
   import Loading from './lib/Loading.svelte';
   import { go, route } from './lib/route.svelte';
+  import { keepsScroll } from './lib/scrolling';
   import { askStore, store, type About } from './lib/store.svelte';
+  import { dropOrphanedDrafts } from './views/memories/drafts.svelte';
   import Erase from './views/memories/Erase.svelte';
   import Remove from './views/memories/Remove.svelte';
   import { removing } from './views/memories/removing.svelte';
@@ -46,6 +48,11 @@
     store.about = found;
     const isHome = !location.hash.replace(/^#\/?/, '');
     if (isFirst && isHome && found?.has_graph && !found.has_memories) go('console', '', { overview: 1 }, true);
+  });
+
+  $effect(() => {
+    void [live.version, live.edits];
+    untrack(dropOrphanedDrafts);
   });
 
   function onkeydown(event: KeyboardEvent) {
@@ -92,7 +99,7 @@
     <Bar {view} {waitingIn} />
   </header>
   <Menu {view} {waitingIn} onhelp={() => help.open()} />
-  <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0 || changes.isBusy}>
+  <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0 || changes.isBusy} {@attach keepsScroll('main')}>
     {#await view.load()}<Loading />{:then loaded}<loaded.default />{:catch}{@render failure()}{/await}
   </main>
 </div>

@@ -15,7 +15,7 @@
 <style>
   p {
     position: fixed;
-    inset: auto 12px 24px;
+    inset: auto 12px 56px; /* above the footer of a list */
     z-index: 8;
     width: fit-content;
     max-width: 680px;

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import itertools
+
 import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError
+from memoradb.memory.memory import OPERATIONS
 from tests.server.mcp.talking import call, talk
 from tests.server.served import serve
 
@@ -113,3 +116,22 @@ def test_a_lock_holds_against_the_tools_of_the_reference_server(db):
     for tool, item in (("delete_entities", "Ada"), ("delete_observations", tea)):
         with pytest.raises(ArgumentError, match="is locked"):
             db.execute(change, {"tool": tool, "items": [item]})
+
+
+@pytest.mark.parametrize(
+    "name", [name for name, one in OPERATIONS.items() if {"ids", "expected"} <= {p.name for p in one.parameters}]
+)
+def test_no_operation_on_ids_changes_a_memory_that_is_not_as_expected(db, name):
+    ids = [db.memory.store(text).id for text in ("Bo rows", "Ada sails")]
+    db.memory.update(ids[1], "Ada swims")
+    inputs = {"decide": {"verdict": "keep"}, "move": {"project": "boats"}}.get(name, {})
+    with pytest.raises(ArgumentError, match="has changed"):
+        getattr(db.memory, name)(ids, expected="an old digest" if name == "erase" else [1, 1], **inputs)
+
+
+def test_forget_says_which_memories_it_has_left_as_they_were(db):
+    modes = ("archive", "retract", "hide")
+    for first, second in itertools.product(modes, repeat=2):
+        id = db.memory.store(f"Removed by {first} and {second}").id
+        assert db.memory.forget(id, first)[0].unchanged is None
+        assert bool(db.memory.forget(id, second)[0].unchanged) == (modes.index(second) <= modes.index(first))

@@ -194,3 +194,14 @@ def test_a_review_searches_again_only_for_what_a_change_may_affect(db, monkeypat
     assert cases(db)[0] == ("contradiction", [tea, rain])
     db.execute("MATCH (m:Memory {id: $id}) SET m.space = 'other'", {"id": rain})
     assert cases(db) == before
+
+
+@pytest.mark.parametrize("verdict", ["keep", "retract", "archive"])
+def test_an_undone_decision_returns_although_all_were_kept_since(db, verdict):
+    db.memory.keep_all(db.memory.store("The office is in Rome").id)
+    decided = db.memory.store("Bo rows").id
+    db.memory.store("Tea is at five")
+    decision = db.memory.decide(decided, verdict)
+    assert db.memory.keep_all(db.memory.review().newest).kept == 1
+    db.memory.undo(decision.transaction)
+    assert [case.memories[0].id for case in db.memory.review().cases] == [decided]

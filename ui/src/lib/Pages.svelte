@@ -3,21 +3,23 @@
   import Icon from './Icon.svelte';
   import { keys } from './keys.svelte';
   import { go, route } from './route.svelte';
+  import { storageKey } from './storage';
 
-  let { next }: { next?: string | number } = $props();
-  /** The cursor before each visited one. After a reload, the way back leads to the first page. */
-  const before = new Map<string | undefined, string | undefined>();
+  /** Without `previous`, the way back is the way that the user came. */
+  let { previous, next }: { previous?: number; next?: string | number } = $props();
+  /** The key under which the tab keeps the cursor before a visited one, also over a reload. */
+  const keyOf = (cursor?: string) => storageKey(`page/${route.view}/${cursor}`);
 
-  function turn(page?: string) {
+  function turn(page?: string | number) {
     go(route.view, route.id, { ...route.params, page });
     document.querySelector('main')?.scrollTo(0, 0);
   }
   function forward() {
     if (!next || String(next) === route.params.page) return;
-    before.set(String(next), route.params.page);
+    sessionStorage.setItem(keyOf(String(next)), route.params.page ?? '');
     turn(String(next));
   }
-  const back = () => turn(before.get(route.params.page));
+  const back = () => turn(previous ?? sessionStorage.getItem(keyOf(route.params.page)) ?? undefined);
 
   keys('Pages', () => ({ '[': ['Previous page', back], ']': ['Next page', forward] }));
 </script>

@@ -116,6 +116,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      held: boolean;
       heading?: string;
       stale?: string;
       is_cut: boolean;
@@ -125,6 +126,7 @@ export interface Answers {
     total: number;
     counts?: Record<string, any>;
     memql: string;
+    is_widened: boolean;
   };
   concepts: {
     memories: {
@@ -256,6 +258,7 @@ export interface Answers {
       space?: string;
     }[];
     may_remain: boolean;
+    digest?: string;
   };
   expire: {
     transaction?: number;
@@ -324,6 +327,7 @@ export interface Answers {
       note?: string;
       repeats?: number;
       withheld_with?: string[];
+      unchanged?: boolean;
     }[];
   };
   get: {
@@ -414,6 +418,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      held: boolean;
       heading?: string;
       stale?: string;
       is_cut: boolean;
@@ -441,6 +446,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      held: boolean;
       heading?: string;
       stale?: string;
       is_cut: boolean;
@@ -464,6 +470,7 @@ export interface Answers {
         version: number;
         project?: string;
         hidden: boolean;
+        held: boolean;
         heading?: string;
         stale?: string;
         is_cut: boolean;
@@ -499,6 +506,7 @@ export interface Answers {
     masked?: number;
     note?: string;
     repeats?: number;
+    kept: number;
   };
   learn: {
     transaction?: number;
@@ -780,6 +788,7 @@ export interface Answers {
         version: number;
         project?: string;
         hidden: boolean;
+        held: boolean;
         heading?: string;
         stale?: string;
         is_cut: boolean;
@@ -1019,6 +1028,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      held: boolean;
       heading?: string;
       stale?: string;
       is_cut: boolean;

@@ -67,5 +67,34 @@ export async function send(url: string, request: RequestInit = {}): Promise<stri
 
 /** Run a memory operation. As in the HTTP API, the answer omits null and empty fields. Throws `Failure`. */
 export async function call<Name extends Operation>(operation: Name, inputs: object = {}): Promise<Answer<Name>> {
-  return JSON.parse(await post(`memory/${operation}`, JSON.stringify(inputs)));
+  try {
+    return JSON.parse(await post(`memory/${operation}`, JSON.stringify(inputs)));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    throw new Failure(error.status, { ...error.problem, detail: await withTexts(error.message) });
+  }
+}
+
+/** A memory's id as messages give it. */
+const QUOTED_ID = /`(0[0-9a-hjkmnp-tv-z]{15})`/g;
+
+/** Replace the ids in a message with the start of their memories' texts, by which the user knows them. */
+async function withTexts(message: string): Promise<string> {
+  const names = new Map<string, string>();
+  for (const [, id] of message.matchAll(QUOTED_ID)) {
+    const name = await post('memory/get', JSON.stringify({ id })).then(
+      (answer) => quoted(JSON.parse(answer).content),
+      () => 'with that id',
+    );
+    names.set(id, name);
+  }
+  return message.replace(QUOTED_ID, (_, id) => names.get(id)!);
+}
+
+const QUOTED_MAX = 60;
+
+/** Quote the start of a text, to name a memory in a message. */
+export function quoted(text: string): string {
+  const characters = [...text.slice(0, 2 * QUOTED_MAX + 1)];
+  return `“${characters.slice(0, QUOTED_MAX).join('')}${characters.length > QUOTED_MAX ? '…' : ''}”`;
 }

@@ -1,7 +1,7 @@
 // The one way to run a change. It happens once for each gesture, says what it did, and can be undone.
 
 import { call, type Answer, type Failure, type Operation } from './api';
-import { isRepeatedGesture } from './gesture';
+import { isRepeatedGesture, usedControl } from './gesture';
 import { live } from './live.svelte';
 import { whenLoaded } from './load.svelte';
 
@@ -44,34 +44,57 @@ export function endUndoStack(summary: string): void {
 
 const sayFailure = (failure: Failure): unknown => say(failure.message);
 
+/** The controls whose change is under way, or not on the page yet. */
+const busyControls = new Set<unknown>();
+let latestWork: Promise<unknown> = Promise.resolve();
+
+/** Whether `write` would ignore the gesture that is being handled. */
+export const isIgnoredGesture = () => isRepeatedGesture() || busyControls.has(usedControl());
+
 /**
- * Run `work`, which writes, and wait until the page shows the stored state again.
+ * Run `work`, which writes. Its control is busy until the page shows the stored state again.
  *
- * Returns undefined if it fails, or if it was not run because another change is busy or the gesture is a repeat.
+ * The change of another control waits for its turn. Returns undefined if `work` fails, or the gesture is ignored.
  */
 export async function write<Result>(work: () => Promise<Result>, onfailure = sayFailure): Promise<Result | undefined> {
-  if (changes.isBusy || isRepeatedGesture()) return undefined;
+  if (isIgnoredGesture()) return undefined;
+  const control = usedControl();
+  busyControls.add(control);
   changes.isBusy = true;
+  const working = latestWork.then(work);
+  latestWork = working.catch(() => {});
   try {
-    return await work();
+    const result = await working;
+    // The caller goes on meanwhile, so that the loads which its navigation starts are awaited too.
+    setTimeout(() => whenLoaded().then(() => release(control)));
+    return result;
   } catch (error) {
+    release(control); // the user may try again at once
     onfailure(error as Failure);
   } finally {
     live.edits++;
-    // The caller goes on meanwhile, so that the loads which its navigation starts are awaited too.
-    setTimeout(() => whenLoaded().then(() => (changes.isBusy = false)));
   }
 }
 
+function release(control: unknown): void {
+  busyControls.delete(control);
+  changes.isBusy = busyControls.size > 0;
+}
+
 type Row = { transaction?: number; note?: string };
-/** Their `note` tells what became of the messages and files that repeat a memory. */
-const TAKING_BACK: Operation[] = ['update', 'forget', 'decide', 'approve'];
+/** Their `note` tells what else the change has led to, such as messages that repeat a memory, or stale ones. */
+const WITH_NOTES: Operation[] = ['update', 'forget', 'decide', 'approve', 'merge'];
+/** A change of many memories may have a note for each. */
+const NOTES_MAX = 2;
+
+/** What a change has done, and the name by which Undo calls it if the text does not say what was changed. */
+export type Summary = string | { text: string; name: string };
 
 /** Run a memory operation by `write`, and show `summary`, with Undo if it has changed anything. */
 export function change<Name extends Operation>(
   operation: Name,
   inputs: object,
-  summary: string | ((answer: Answer<Name>) => string | Promise<string>),
+  summary: Summary | ((answer: Answer<Name>) => Summary),
   onfailure = sayFailure,
 ): Promise<Answer<Name> | undefined> {
   return write(async () => {
@@ -79,11 +102,12 @@ export function change<Name extends Operation>(
     // An operation that returns a list has the number in each row.
     const rows = [answer, ...Object.values(answer).flat()] as (Row | undefined)[];
     const transaction = rows.find((row) => row?.transaction)?.transaction;
-    const text = typeof summary === 'string' ? summary : await summary(answer);
-    const notes = TAKING_BACK.includes(operation) ? new Set(rows.map((row) => row?.note)) : [];
-    say([text, ...notes].filter(Boolean).join(' '));
+    const worded = typeof summary === 'function' ? summary(answer) : summary;
+    const { text, name } = typeof worded === 'string' ? { text: worded, name: worded } : worded;
+    const notes = new Set(rows.map((row) => row?.note).filter(Boolean));
+    say([text, ...(WITH_NOTES.includes(operation) ? [...notes].slice(0, NOTES_MAX) : [])].join(' '));
     if (transaction) {
-      changes.stack.push({ summary: text, transaction });
+      changes.stack.push({ summary: name, transaction });
       toast.canUndo = true;
     }
     return answer;
@@ -91,20 +115,24 @@ export function change<Name extends Operation>(
 }
 
 /** Take back a change, by default this tab's latest, and name it. */
-export async function undo(undone = changes.stack.at(-1)): Promise<void> {
-  if (changes.isBusy || isRepeatedGesture()) return;
-  if (!undone) return say('There is nothing to undo.');
-  const { summary, transaction } = undone;
-  if (!transaction) return say(`The last change cannot be undone. It was: ${summary}`);
+export async function undo(chosen?: Change): Promise<void> {
+  await write(async () => {
+    const undone = chosen ?? changes.stack.at(-1); // read here, since a change may have been under way
+    if (!undone) say('There is nothing to undo.');
+    else if (!undone.transaction) say(`The last change cannot be undone. It was: ${undone.summary}`);
+    else await takeBack(undone);
+  });
+}
 
-  async function takeBack() {
+async function takeBack({ summary, transaction }: Change): Promise<void> {
+  try {
     await call('undo', { number: transaction });
     changes.stack = changes.stack.filter((other) => other.transaction !== transaction);
     say(`Undone: ${summary}`);
-  }
-  await write(takeBack, ({ status, message }) => {
+  } catch (error) {
+    const { status, message } = error as Failure;
     const mayWorkLater = status === 0 || status >= 500;
     if (!mayWorkLater && transaction === changes.stack.at(-1)?.transaction) endUndoStack(summary);
     say(`Not undone. ${message}`);
-  });
+  }
 }

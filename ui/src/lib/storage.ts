@@ -6,6 +6,21 @@ import { holdsPassword } from './passwords';
 /** Return the key of an item in `localStorage` or `sessionStorage`. */
 export const storageKey = (name: string) => `${account.key}/${name}`;
 
+/** Drop the kept queries, and any other item of a stored list, that have one of the texts of an erasure. */
+export function dropErased(texts: (string | undefined)[]): void {
+  const erased = texts.filter((text) => text !== undefined).map((text) => text.toLowerCase());
+  const isErased = (value: unknown) => erased.some((text) => String(value).toLowerCase().includes(text));
+  for (const storage of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(storage)) {
+      const stored = storage.getItem(key)!;
+      if (!key.startsWith(storageKey('')) || !stored.startsWith('[')) continue;
+      const items: object[] = JSON.parse(stored);
+      storage.setItem(key, JSON.stringify(items.filter((item) => !Object.values(item).some(isErased))));
+    }
+  }
+  dispatchEvent(new StorageEvent('storage')); // as another tab's write does, so that the lists are read again
+}
+
 /** Move what version 0.9.0 has stored for this user and database to the present keys. */
 export function adoptOldItems(): void {
   for (const storage of [localStorage, sessionStorage]) {

@@ -9,7 +9,8 @@
   import Stored from '../../lib/Stored.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import Editor from '../memories/Editor.svelte';
-  import { ownText, togglePin, type Inspected } from '../memories/memory';
+  import { togglePin } from '../memories/actions';
+  import { ownText, type Inspected } from '../memories/memory';
   import { askToRemove } from '../memories/removing.svelte';
 
   /** Only memories of a higher importance are repeated in every session. */

@@ -1,6 +1,7 @@
 <!-- @component Shows and edits the further words by which a memory is found. -->
 <script lang="ts">
-  import { setCues, type Listed } from './memory';
+  import { setCues } from './actions';
+  import type { Listed } from './memory';
 
   /** The server keeps no more characters. */
   const CUES_MAX = 300;

@@ -1,9 +1,9 @@
 <!-- @component Edits a memory in place. The draft stays until it is saved, and never replaces an unseen change. -->
 <script lang="ts">
-  import { change } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
+  import { revive, update } from './actions';
   import { drafts, setText, type Draft } from './drafts.svelte';
-  import { affected, isCurrent, type Inspected } from './memory';
+  import { isRemoved, type Inspected } from './memory';
 
   let { found, draft = $bindable() }: { found: Inspected; draft: Draft } = $props();
   const stored = $derived({ text: found.text, object: found.details?.object });
@@ -16,22 +16,12 @@
 
   async function save() {
     if (isStored(draft)) return discard();
-    if (!isCurrent(found.memory)) return (error = 'Revive this memory first.');
-    const { id, version: expected, locked } = found.memory;
-    const { text: content, object, reason } = draft;
-    // Naming the lock lets its owner edit a locked memory.
-    const inputs = {
-      id,
-      content,
-      object,
-      expected,
-      locked: locked || null,
-      reason: reason || 'Corrected in the web UI',
-    };
+    if (isSaving || isRemoved(found.memory)) return;
     const { memory } = found;
-    const summary = async () => `Corrected.${await affected(memory)}`;
+    const { text: content, object, reason } = draft;
+    const inputs = { content, object, ...(reason && { reason }) };
     isSaving = true;
-    if (await change('update', inputs, summary, (failure) => (error = failure.message))) delete drafts[id];
+    if (await update(memory, inputs, 'Corrected', (failure) => (error = failure.message))) delete drafts[memory.id];
     isSaving = false;
   }
 
@@ -39,7 +29,7 @@
     if (event.isComposing) return;
     const field = event.target as HTMLElement;
     const submits = event.key === 'Enter' && (event.ctrlKey || event.metaKey || field.matches('input'));
-    if (submits && !isOvertaken && !isSaving) save();
+    if (submits && !isOvertaken) save();
     if (event.key === 'Escape') isStored(draft) ? discard() : field.blur();
   }
 </script>
@@ -60,7 +50,12 @@
       <input bind:value={draft.object} dir="auto" {onkeydown} />
     </label>
   {/if}
-  {#if isOvertaken}
+  {#if isRemoved(found.memory)}
+    <p class="note waiting" role="alert">
+      <b>This memory is no longer in use.</b> To save your text,
+      <button class="link" onclick={() => revive([found.memory])}>revive it</button> first.
+    </p>
+  {:else if isOvertaken}
     <p class="note waiting" role="alert">
       <b>Somebody else changed this while you were editing.</b> If you save yours, theirs stays in the history.<br />
       <Diff before={draft.base.text} after={stored.text} />
@@ -74,7 +69,7 @@
   {/if}
   <p class="buttons">
     <input bind:value={draft.reason} placeholder="Why? (if you like)" aria-label="Why" dir="auto" {onkeydown} />
-    <button class="main" disabled={isSaving} onclick={save}>
+    <button class="main" disabled={isSaving || isRemoved(found.memory)} onclick={save}>
       {#if isOvertaken}Save mine{:else}Save <kbd>Ctrl ⏎</kbd>{/if}
     </button>
     <button class="quiet" onclick={discard}>{isOvertaken ? 'Keep theirs' : 'Cancel'}</button>

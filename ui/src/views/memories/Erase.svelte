@@ -2,7 +2,9 @@
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
   import { call, post, type Answer, type Failure, type Item } from '../../lib/api';
-  import { live } from '../../lib/live.svelte';
+  import { endUndoStack, write } from '../../lib/changes.svelte';
+  import Pager from '../../lib/Pager.svelte';
+  import { dropErased } from '../../lib/storage';
   import Stored from '../../lib/Stored.svelte';
   import { count, figure } from '../../lib/words';
   import { erasing, type Selected } from './erasing.svelte';
@@ -11,10 +13,13 @@
   type Erasure = Answer<'erase'>;
 
   const WAIT_SECONDS = 20;
+  /** The memories that one answer lists. */
+  const PAGE = 100;
   let dialog: HTMLDialogElement;
   let cancel: HTMLElement;
   let plan = $state.raw<Erasure>();
   let step: 'asking' | 'erasing' | 'purging' | 'pending' | 'purged' = $state('asking');
+  let skip = $state(0);
   let problem = $state('');
   let givenUp = $state('');
   let waiting: string[] = $state.raw([]);
@@ -28,24 +33,46 @@
   const fail = (error: Failure) => (problem = error.message);
 
   $effect(() => {
-    const { selected } = erasing;
-    if (!selected) return;
-    [plan, step, problem, givenUp] = [undefined, 'asking', '', ''];
+    if (!erasing.selected) return;
+    plan = undefined;
+    step = 'asking';
+    problem = givenUp = '';
+    skip = 0;
     if (!dialog.open) dialog.showModal();
     cancel.focus();
-    const show = (found: Erasure) => erasing.selected === selected && (plan = found);
-    call('erase', { ...selected, dry_run: true }).then(show, fail);
   });
+  $effect(() => void (erasing.selected && preview(erasing.selected, skip)));
 
+  async function preview(selected: Selected, from: number) {
+    const found = await call('erase', { ...selected, skip: from, dry_run: true }).catch(fail);
+    if (typeof found === 'object' && erasing.selected === selected && skip === from) plan = found;
+  }
+
+  /** The digest makes the erasure fail if anything else would go than the preview has listed. */
   async function erase() {
     const { selected, done } = erasing;
-    step = 'erasing';
-    dialog.focus(); // the focused button is about to go, and keys would reach the page behind
-    const { erasure } = await call('erase', { ...selected, reason: 'Erased in the web UI' });
-    step = erasure ? 'purging' : 'purged';
+    const { digest: expected, memories = [] } = plan!;
+    const erased = await write(() => {
+      step = 'erasing';
+      problem = '';
+      dialog.focus(); // the focused button is about to go, and keys would reach the page behind
+      return call('erase', { ...selected, expected, reason: 'Erased in the web UI' });
+    }, refuse);
+    if (!erased) return;
+    endUndoStack(`Erased ${count(erased.total, 'memory', 'memories')} for good.`);
+    dropErased([selected?.text, selected?.about, ...memories.map(({ content }) => content?.replace(/…$/, ''))]);
+    step = erased.erasure ? 'purging' : 'purged';
     done();
-    live.edits++;
-    if (!erasure) return;
+    if (erased.erasure) await awaitPurge(erased.erasure, selected);
+  }
+
+  function refuse(failure: Failure) {
+    fail(failure);
+    step = 'asking';
+    if (failure.status && erasing.selected) preview(erasing.selected, skip);
+  }
+
+  async function awaitPurge(erasure: number, selected?: Selected) {
     const run = async (text: string) => JSON.parse(await post('console/run', JSON.stringify({ text })));
     await run(`CALL db.awaitErasures(${WAIT_SECONDS}, 3)`); // if the time runs out, the receipt says why
     const text = `CALL db.erasures() YIELD erasure, state, waiting_for, given_up WHERE erasure = ${erasure}
@@ -90,7 +117,7 @@
     {:else if plan.total || plan.others}
       <h2>Erase {plan.total ? count(plan.total, 'memory', 'memories') : 'what is left'} for good?</h2>
       {@render list(plan.memories)}
-      {#if plan.total > (plan.memories?.length ?? 0)}<p>These are the first of {figure(plan.total)}.</p>{/if}
+      <Pager bind:skip size={PAGE} total={plan.total} />
       {#if plan.others}
         <p>{plan.total ? 'With them go' : 'No memory matches. These go'}: {others.join(', ')}.</p>
         {@render list(plan.items, false)}

@@ -39,7 +39,7 @@
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import Title from '../../lib/Title.svelte';
-  import { figure } from '../../lib/words';
+  import { count, figure } from '../../lib/words';
   import { sourceWords, STATES, TRUST, type Page } from './memory';
   import ProjectForm from './ProjectForm.svelte';
 
@@ -77,7 +77,11 @@
 
   async function rename(to: string) {
     const inputs = { name: project, to, reason: 'Decided in the web UI' };
-    const renamed = await change('renameProject', inputs, 'Renamed. Assistants go on finding it.');
+    const renamed = await change(
+      'renameProject',
+      inputs,
+      ({ moved }) => `Renamed, with ${count(moved, 'memory', 'memories')}. Assistants go on finding it.`,
+    );
     if (renamed) set({ project: renamed.project }, true);
     isRenaming = !renamed;
   }

@@ -6,6 +6,7 @@
   import Diff from '../../lib/Diff.svelte';
   import { load } from '../../lib/load.svelte';
   import { count, exact, moment } from '../../lib/words';
+  import { sourceWords, TRUST } from './memory';
 
   type Values = Record<string, string | undefined>;
   type Revision = Item<History['revisions']>;
@@ -19,19 +20,26 @@
     conflict: 'contradicted it',
     active: 'put it into use',
   };
-  /** Properties whose changes are told in words, or as a difference. */
-  const TOLD = [
-    'content',
-    'status',
-    'ended_by',
-    'checked',
-    'held',
-    'held_expiry',
-    'pinned',
-    'locked',
-    'reviewed',
-    'reviewed_earlier',
-  ];
+  /** The fields that a person can set, and whose changes `deed` does not tell. All others are bookkeeping. */
+  const FIELDS = {
+    type: 'kind',
+    speaker: 'speaker',
+    role: 'role',
+    at: 'said',
+    importance: 'importance',
+    confidence: 'confidence',
+    source: 'origin',
+    trust: 'trust',
+    object: 'value',
+    valid_from: 'valid from',
+    valid_to: 'valid until',
+    review_by: 'due for review',
+    personal: 'personal',
+    project: 'project',
+    space: 'space',
+    cues: 'cues',
+    metadata: 'own fields',
+  };
 
   let { id, fingerprint }: { id: string; fingerprint: string } = $props();
   let limit = $state(10);
@@ -50,6 +58,7 @@
     if (change === 'created') return 'stored it';
     if (tool === 'memory.merge') return 'merged it with another';
     if (tool === 'memory.markChecked') return 'checked it against its evidence';
+    if (tool === 'memory.move' || tool === 'memory.renameProject') return 'moved it';
     if (tool === 'memory.hold') return after.held ? 'put it on hold' : 'released the hold';
     const flags = ['pinned', 'locked'].filter((flag) => !before[flag] !== !after[flag]);
     const deeds = [
@@ -62,7 +71,13 @@
     );
   }
 
-  const shown = (value?: string) => (/^\d{4}-\d\d-\d\dT/.test(`${value}`) ? exact(value) : (value ?? 'none'));
+  function shown(name: string, value?: string | number | boolean): string {
+    if (name === 'personal') return value ? 'yes' : 'no';
+    if (value === undefined) return 'none';
+    if (name === 'source') return sourceWords({ source: `${value}` })[0];
+    if (name === 'trust') return TRUST[+value] ?? `${value}`;
+    return /^\d{4}-\d\d-\d\dT/.test(`${value}`) ? exact(`${value}`) : `${value}`;
+  }
 </script>
 
 {#if history.value}
@@ -85,10 +100,10 @@
             <Diff before={before.content ?? after.content} after={after.content} />
           </p>{/if}
         {#if revision.change === 'changed'}
-          {#each Object.keys({ ...before, ...after }).filter((name) => !TOLD.includes(name)) as name}
+          {#each Object.entries(FIELDS).filter(([name]) => name in before || name in after) as [name, label]}
             <p>
               <small>
-                {name.replaceAll('_', ' ')}: <bdi>{shown(before[name])}</bdi> → <bdi>{shown(after[name])}</bdi>
+                {label}: <bdi>{shown(name, before[name])}</bdi> → <bdi>{shown(name, after[name])}</bdi>
               </small>
             </p>
           {/each}

@@ -4,7 +4,7 @@
 </script>
 
 <script lang="ts">
-  import { tick } from 'svelte';
+  import { tick, untrack } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
   import { call, type Failure } from '../../lib/api';
   import { say } from '../../lib/changes.svelte';
@@ -14,10 +14,12 @@
   import Pages from '../../lib/Pages.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
-  import { store } from '../../lib/store.svelte';
+  import { keepsScroll } from '../../lib/scrolling';
+  import { chosen as filter, store } from '../../lib/store.svelte';
   import { count, figure, group, moment } from '../../lib/words';
   import Start from '../start/Start.svelte';
 
+  import { askToErase } from './erasing.svelte';
   import Filters, { inputs, isAsking } from './Filters.svelte';
   import type { Listed } from './memory';
   import Memory from './Memory.svelte';
@@ -36,20 +38,34 @@
   const total = $derived(page.value?.total ?? 0);
   const states = $derived(page.value?.counts?.state ?? {});
   const waiting = $derived((states.proposed ?? 0) + (states.conflict ?? 0));
-  const position = $derived(rows.findIndex(({ id }) => id === route.id));
+  let recalledIds = $state.raw<string[]>([]);
+  /** The memories on the screen, through which Next and Previous lead. */
+  const shownIds = $derived(isAsking() ? recalledIds : rows.map(({ id }) => id));
+  const position = $derived(shownIds.indexOf(route.id));
+  const place = $derived.by(() => {
+    if (position < 0) return '';
+    return isAsking() ? `${position + 1} of ${shownIds.length}` : `${figure(skip + position + 1)} of ${figure(total)}`;
+  });
+  /** Equal for all pages and orders of one search. */
+  const search = $derived(
+    JSON.stringify([isAsking(), { ...route.params, page: undefined, order: undefined, as: undefined }]),
+  );
   const isFiltered = $derived(Object.keys(route.params).some((name) => !['order', 'page', 'as'].includes(name)));
   const isNewStore = $derived(store.about?.has_memories === false && !isFiltered && !route.id && !states.all);
-  /** The filters that erasing knows. It takes them in place of the hits, unless another one narrows the list. */
+  /** The filters by which an erasure can search the history too, unless another one narrows the list. */
   const erasable = $derived.by(() => {
     const { q: text, about, session, space, order, page, as, state = 'all', ...others } = route.params;
     const isPlain = !isAsking() && state === 'all' && !Object.keys(others).length;
-    return isPlain && (text || about || session || space) ? { text, about, session, space } : undefined;
+    return isPlain && (text || about || session || filter('space'))
+      ? { text, about, session, space: filter('space') }
+      : undefined;
   });
   const isByTime = $derived(route.params.order ? ['newest', 'oldest'].includes(route.params.order) : !route.params.q);
   const headings = $derived(isByTime ? rows.map(({ at }) => group(at) || 'Without a date') : []);
 
-  /** The selection, which may span pages. */
+  /** The selection, which may span the pages of one search. */
   const chosen = new SvelteMap<string, Listed>();
+  const selected = $derived([...chosen].map(([id, memory]) => rows.find((row) => row.id === id) ?? memory));
   const isAllChosen = $derived(rows.every(({ id }) => chosen.has(id)));
   let lastChosen = '';
   let lastPosition = 0;
@@ -59,9 +75,20 @@
     if (position >= 0) lastPosition = position;
   });
   $effect(() => {
-    void [inputs(), skip];
+    void [search, route.params.order, skip];
     scroller?.scrollTo(0, 0);
     lastPosition = 0;
+  });
+  $effect(() => {
+    void search;
+    untrack(() => chosen.clear());
+  });
+  load(() => untrack(followSelection));
+  // The last page has lost its rows.
+  $effect(() => {
+    if (page.loading || rows.length || !skip || page.error) return;
+    const last = Math.ceil(total / LIMIT);
+    untrack(() => go('memories', route.id, { ...route.params, page: last > 1 ? last : undefined }, true));
   });
   // A server indexes its log when it is first asked for a history. Have that done before a memory is opened.
   $effect(() => {
@@ -74,10 +101,10 @@
 
   function move(by: 1 | -1) {
     // If the open memory has left the list, the next one has moved up into its place.
-    const row = rows[position >= 0 ? position + by : Math.max(0, lastPosition + Math.min(by, 0))];
-    if (!row) return;
-    go('memories', row.id, route.params, !!route.id);
-    tick().then(() => linkOf(row.id)?.scrollIntoView({ block: 'nearest' }));
+    const id = shownIds[position >= 0 ? position + by : Math.max(0, lastPosition + Math.min(by, 0))];
+    if (!id) return;
+    go('memories', id, route.params, !!route.id);
+    tick().then(() => linkOf(id)?.scrollIntoView({ block: 'nearest' }));
   }
 
   function close() {
@@ -90,15 +117,34 @@
     for (const row of some) isChosen ? chosen.set(row.id, row) : chosen.delete(row.id);
   }
 
-  /** Pass the hits of all pages to `take`. */
-  async function withHits(take: (hits: Listed[]) => void) {
-    await call('browse', { ...inputs(), limit: SELECTED_MAX }).then(
-      ({ memories = [] }) => take(memories),
+  /** Return the hits of all pages, or undefined if the search has changed meanwhile. */
+  async function readHits(): Promise<Listed[] | undefined> {
+    const asked = search;
+    const { memories = [] } = await call('browse', { ...inputs(), limit: SELECTED_MAX });
+    return asked === search ? memories : undefined;
+  }
+
+  /** After a change, drop what is no longer a hit. One whose text has changed keeps its version, so actions refuse it. */
+  async function followSelection() {
+    const before = [...chosen.keys()];
+    const hits = before.length ? await readHits() : undefined;
+    if (!hits) return;
+    const byId = new Map(hits.map((hit) => [hit.id, hit]));
+    for (const id of before) {
+      const hit = byId.get(id);
+      if (!hit) chosen.delete(id);
+      else if (hit.content === chosen.get(id)?.content) chosen.set(id, hit);
+    }
+  }
+
+  function withHits(take: (hits: Listed[]) => void) {
+    readHits().then(
+      (hits) => hits?.length && take(hits),
       (failure: Failure) => say(failure.message),
     );
   }
   const chooseAll = () => withHits((hits) => choose(hits, true));
-  const removeAll = () => withHits((hits) => askToRemove(hits, () => chosen.clear(), erasable));
+  const removeAll = () => withHits((hits) => askToRemove(hits, () => chosen.clear()));
 
   function toggle(place: number, isRange = false) {
     const last = rows.findIndex(({ id }) => id === lastChosen);
@@ -110,7 +156,7 @@
   keys('Memories', () => ({
     'j ArrowDown': ['Open the next', () => move(1)],
     'k ArrowUp': ['Open the previous', () => move(-1)],
-    x: ['Select the open one', () => position >= 0 && toggle(position)],
+    x: ['Select the open one', () => position >= 0 && !isAsking() && toggle(position)],
     Escape: ['Select none, or close', () => (chosen.size ? chosen.clear() : close())],
   }));
 </script>
@@ -139,11 +185,14 @@
           </p>
         {/if}
         <Filters counts={page.value?.counts} {isFiltered} />
+        {#if page.value?.is_widened && total && !isAsking()}
+          <p class="note waiting">No memory has all of these words, so these have at least one of them.</p>
+        {/if}
         {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
       </header>
 
-      <div class="rows" bind:this={scroller}>
-        {#if isAsking()}<Recalled />
+      <div class="rows" bind:this={scroller} {@attach keepsScroll('rows')}>
+        {#if isAsking()}<Recalled bind:ids={recalledIds} />
         {:else if rows.length}
           <ol>
             {#each rows as memory, place (memory.id)}
@@ -170,10 +219,7 @@
       </div>
 
       {#if chosen.size}
-        <Selection
-          memories={[...chosen].map(([id, memory]) => rows.find((row) => row.id === id) ?? memory)}
-          clear={() => chosen.clear()}
-        />
+        <Selection memories={selected} clear={() => chosen.clear()} />
       {/if}
       <footer hidden={isAsking() || (!rows.length && !erasable && !skip)}>
         {#if rows.length}<input
@@ -183,7 +229,7 @@
             checked={isAllChosen}
             onchange={() => choose(rows, !isAllChosen)}
           /><span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
-        <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
+        <Pages previous={number > 2 ? number - 1 : undefined} next={skip + LIMIT < total ? number + 1 : undefined} />
         {#if chosen.size && isAllChosen && chosen.size < Math.min(total, SELECTED_MAX)}
           <button onclick={chooseAll}>
             Select {total > SELECTED_MAX ? 'the first' : 'all'}
@@ -191,20 +237,23 @@
           </button>
         {/if}
         <span class="space"></span>
-        {#if erasable || (isFiltered && total)}<button class="quiet" onclick={removeAll}> Remove all… </button>{/if}
+        {#if isFiltered && total}<button class="quiet" onclick={removeAll}>Remove all…</button>{/if}
+        {#if erasable}
+          <button
+            class="quiet"
+            title="Search the history too, and first show what would go"
+            onclick={() => askToErase(erasable)}
+          >
+            Erase every trace…
+          </button>
+        {/if}
         <Query text={page.value?.memql} />
       </footer>
     </section>
 
     {#if route.id}
       {#key route.id}
-        <Memory
-          id={route.id}
-          row={rows[position]}
-          place={position < 0 ? '' : `${figure(skip + position + 1)} of ${figure(total)}`}
-          {move}
-          {close}
-        />
+        <Memory id={route.id} row={rows.find(({ id }) => id === route.id)} {place} {move} {close} />
       {/key}
     {/if}
   </div>
@@ -239,6 +288,9 @@
   .lead {
     min-height: 1lh;
     margin: 2px 0 12px;
+  }
+  .note {
+    margin-bottom: 10px;
   }
   .lead a {
     margin-left: 6px;

@@ -3,6 +3,7 @@
   import Caption from '../../lib/Caption.svelte';
   import { call } from '../../lib/api';
   import { storedBy } from '../../lib/captions';
+  import { say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -14,6 +15,7 @@
   import { exact } from '../../lib/words';
   import Life from '../lifecycle/Life.svelte';
   import Provenance from '../provenance/Provenance.svelte';
+  import { moveTo, remove, revive, setPersonal, toggleLock, togglePin } from './actions';
   import Conversation from './Conversation.svelte';
   import Cues from './Cues.svelte';
   import { beginDraft, drafts } from './drafts.svelte';
@@ -22,20 +24,7 @@
 
   import Given from './Given.svelte';
   import History from './History.svelte';
-  import {
-    isCurrent,
-    moveTo,
-    remove,
-    revive,
-    setPersonal,
-    sourceWords,
-    stateWords,
-    toggleLock,
-    togglePin,
-    TRUST,
-    ownText,
-  } from './memory';
-  import type { Listed } from './memory';
+  import { isCurrent, isRemoved, ownText, sourceWords, stateWords, TRUST, type Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
   import ProjectForm from './ProjectForm.svelte';
   import { askToRemove } from './removing.svelte';
@@ -76,8 +65,11 @@
     wantsEdit = false;
   });
 
-  const edit = () => (wantsEdit = true);
-  const isRemoved = $derived(!!memory && !isCurrent(memory) && memory.status !== 'pending');
+  function edit() {
+    if (memory && isRemoved(memory))
+      say('Only a memory in use can be corrected.', ['Revive it', () => revive([memory])]);
+    else wantsEdit = true;
+  }
   const askWhy = () => memory && askToRemove([memory], () => erasing.selected && close());
   /** The key of a reason removes at once, and revives what was removed for that reason. */
   const toggle = (mode: 'retract' | 'archive', status: string) =>
@@ -91,7 +83,7 @@
     w: ['Remove as wrong', () => toggle('retract', 'retracted')],
     a: ['Remove as outdated', () => !memory?.hidden && memory?.status !== 'retracted' && toggle('archive', 'archived')],
     p: ['Pin', pin],
-    l: ['Lock against assistants', lock],
+    l: ['Lock against changes', lock],
   }));
 </script>
 
@@ -106,13 +98,13 @@
     </button>
     <small class="space">{place}</small>
     {#if memory && !draft}
-      {#if isRemoved}<button onclick={() => revive([memory])}><Icon name="undo" /> Revive</button>
+      {#if isRemoved(memory)}<button onclick={() => revive([memory])}><Icon name="undo" /> Revive</button>
       {:else}<button onclick={edit}><Icon name="edit" /> Correct <kbd>E</kbd></button>{/if}
       <button onclick={askWhy}><Icon name="remove" /> Remove <kbd>R</kbd></button>
       <More
         actions={[
           [memory.pinned ? 'Unpin' : 'Pin to every session', pin, 'P'],
-          [memory.locked ? 'Unlock' : 'Lock against assistants', lock, 'L'],
+          [memory.locked ? 'Unlock' : 'Lock against changes', lock, 'L'],
           [
             details.personal ? 'Mark as not personal' : 'Mark as personal',
             () => setPersonal(memory, !details.personal),
@@ -186,7 +178,7 @@
           <Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span>
         </span>
         {#if memory.pinned}<span class="tag" title="Every session starts with it.">Pinned</span>{/if}
-        {#if memory.locked}<span class="tag" title="Assistants cannot change it.">Locked</span>{/if}
+        {#if memory.locked}<span class="tag" title="It cannot be replaced or removed.">Locked</span>{/if}
         {#if details.personal}<span
             class="tag"
             title="Unless it is pinned, briefings in git repositories leave it out."
@@ -230,7 +222,7 @@
         {/if}
         {#if found.wordings}
           <h2>Other wordings</h2>
-          <Wordings {id} wordings={found.wordings} />
+          <Wordings {memory} wordings={found.wordings} />
         {/if}
         <h2>Who was given it</h2>
         <Given {id} />

@@ -9,6 +9,9 @@
   import Stored from '../../lib/Stored.svelte';
   import { ownText } from './memory';
 
+  /** `ids` tells the page which memories are listed, in their order. */
+  let { ids = $bindable() }: { ids: string[] } = $props();
+
   const FIT_MIN = 0.3;
   const FIT_STRONG = 0.55;
   const recalled = load(() =>
@@ -22,6 +25,10 @@
   const found = $derived(recalled.value?.memories ?? []);
   const inSections = $derived(new Set(found.flatMap(({ section }) => section?.items ?? []).map(({ id }) => id)));
   const given = $derived(found.filter(({ id, section }) => section || !inSections.has(id)));
+
+  $effect(() => {
+    ids = given.flatMap(({ id, section }) => section?.items?.map((item) => item.id) ?? [id]);
+  });
 </script>
 
 {#if recalled.error?.status}<p class="error" role="alert">{recalled.error.message}</p>
@@ -37,7 +44,7 @@
         {#each section?.items ?? [{ id, content: ownText( { content, heading } ), heading: undefined, stale }] as item, place}
           {#if !place || item.heading}<Caption id={item.id} />{/if}
           <p>
-            <a href={address('memories', item.id, route.params)}>
+            <a id="row-{item.id}" href={address('memories', item.id, route.params)}>
               <Stored text={item.content} limit={Infinity} />
             </a>
           </p>

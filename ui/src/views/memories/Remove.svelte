@@ -1,13 +1,16 @@
 <!-- @component Asks why memories should go, and takes the answer from one key. `askToRemove` opens it. -->
 <script lang="ts">
+  import { isIgnoredGesture } from '../../lib/changes.svelte';
   import Dialog from '../../lib/Dialog.svelte';
+  import Pager from '../../lib/Pager.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { count, figure } from '../../lib/words';
+  import { release, remove, unlock, type Mode } from './actions';
   import { askToErase } from './erasing.svelte';
-  import { ownText, remove, type Known, type Mode } from './memory';
+  import { ownText, STATES, type Known } from './memory';
   import { removing } from './removing.svelte';
 
-  const SHOWN = 3;
+  const PAGE = 50;
   const REASONS: { key: string; label: string; effect: string; mode?: Mode }[] = [
     { key: 'o', label: 'Outdated', mode: 'archive', effect: 'It was true or useful, and no longer is.' },
     {
@@ -20,27 +23,42 @@
     { key: 'e', label: 'Erase for good', effect: 'It leaves the history and the files. You first see what would go.' },
   ];
 
-  const { memories, done, selected } = removing.asked!;
+  const { done } = removing.asked!;
+  let memories = $state.raw($state.snapshot(removing.asked!.memories));
+  let skip = $state(0);
+  const locked = $derived(memories.filter((memory) => memory.locked));
+  const held = $derived(memories.filter((memory) => memory.held));
   const close = () => (removing.asked = undefined);
 
-  /** Whether a reason would change a memory: each one says more than those before it. */
-  function changes(mode: Mode | undefined, { status, hidden }: Known): boolean {
-    if (mode === 'archive') return !hidden && status !== 'archived' && status !== 'retracted';
-    if (mode === 'retract') return !hidden && status !== 'retracted';
-    return !hidden;
+  /** Whether a reason would change a memory. Each says more than those before it, and erasing ignores a lock. */
+  function changes(mode: Mode | undefined, { status, hidden, locked, held }: Known): boolean {
+    if (!mode) return !held;
+    if (hidden || locked || held) return false;
+    if (mode === 'archive') return status !== 'archived' && status !== 'retracted';
+    return mode === 'hide' || status !== 'retracted';
   }
-  const isOffered = (mode?: Mode) => !mode || memories.some((memory) => changes(mode, memory));
+  const changedBy = (mode?: Mode) => memories.filter((memory) => changes(mode, memory));
 
   async function answer(mode?: Mode) {
+    const changed = changedBy(mode);
+    if (!changed.length || isIgnoredGesture()) return;
     close();
-    if (!mode) return askToErase(selected ?? { ids: memories.map(({ id }) => id) }, done);
-    const changed = memories.filter((memory) => changes(mode, memory));
-    if (await remove(changed, mode)) done();
+    if (!mode) askToErase({ ids: changed.map(({ id }) => id) }, done);
+    else if (await remove(changed, mode)) done();
+  }
+
+  async function lift(flag: 'locked' | 'held') {
+    const lifted = await (flag === 'locked' ? unlock(locked) : release(held));
+    const ids = new Set(lifted?.ids);
+    memories = memories.map((memory) => {
+      if (!ids.has(memory.id)) return memory;
+      return { ...memory, [flag]: false, version: memory.version && memory.version + 1 };
+    });
   }
 
   function onkeydown(event: KeyboardEvent) {
     const reason = REASONS.find(({ key }) => key === event.key.toLowerCase());
-    if (!reason || !isOffered(reason.mode) || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (!reason || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     answer(reason.mode);
   }
@@ -53,18 +71,38 @@
   onclose={close}
   narrow
 >
-  {#if memories.length}
-    <ul>
-      {#each memories.slice(0, SHOWN) as memory}
-        <li class="clamp"><Stored text={ownText(memory).slice(0, 300)} /></li>
-      {/each}
-      {#if memories.length > SHOWN}<li><small>and {figure(memories.length - SHOWN)} more</small></li>{/if}
-    </ul>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls) -->
+  <ul aria-label="These memories" tabindex="0">
+    {#each memories.slice(skip, skip + PAGE) as memory (memory.id)}
+      <li>
+        <span class="clamp"><Stored text={ownText(memory).slice(0, 300)} /></span>
+        {#if memory.status && memory.status !== 'active'}<span class="tag">{STATES[memory.status]}</span>{/if}
+        {#if memory.locked}<span class="tag">Locked</span>{/if}
+        {#if memory.held}<span class="tag">On hold</span>{/if}
+      </li>
+    {/each}
+  </ul>
+  <Pager bind:skip size={PAGE} total={memories.length} />
+  {#if locked.length}
+    <p class="note waiting">
+      {count(locked.length, 'memory is locked, and stays', 'memories are locked, and stay')} unless you erase.
+      <button class="link" onclick={() => lift('locked')}>Unlock</button>
+    </p>
+  {/if}
+  {#if held.length}
+    <p class="note waiting">
+      {count(held.length, 'memory is on hold, and stays', 'memories are on hold, and stay')}.
+      <button class="link" onclick={() => lift('held')}>Release the hold</button>
+    </p>
   {/if}
   <div>
     {#each REASONS as { key, label, effect, mode }}
-      <button class={['quiet', { final: !mode }]} disabled={!isOffered(mode)} onclick={() => answer(mode)}>
-        <span><b>{label}</b> {effect}</span>
+      {const changed = $derived(changedBy(mode).length)}
+      <button class={['quiet', { final: !mode }]} disabled={!changed} onclick={() => answer(mode)}>
+        <span>
+          <b>{label}{changed && changed < memories.length ? ` (${figure(changed)} of them)` : ''}</b>
+          {effect}
+        </span>
         <kbd aria-hidden="true">{key.toUpperCase()}</kbd>
       </button>
     {/each}
@@ -76,15 +114,26 @@
   ul {
     display: grid;
     gap: 6px;
+    flex: none;
+    max-height: 24vh;
+    overflow: auto;
     padding: 0 0 14px;
     border-bottom: 1px solid var(--line);
     font-size: 15px;
+  }
+  li {
+    display: flex;
+    gap: 6px;
+    align-items: baseline;
+  }
+  .tag {
+    flex: none;
   }
   div {
     display: grid;
     margin-inline: -11px;
   }
-  button {
+  div button {
     justify-content: space-between;
     gap: 16px;
     padding-block: 8px;

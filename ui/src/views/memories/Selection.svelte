@@ -7,7 +7,8 @@
   import { route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { figure } from '../../lib/words';
-  import { isCurrent, merge, moveTo, ownText, revive, toggleLock, togglePin, type Listed } from './memory';
+  import { merge, moveTo, revive, toggleLock, togglePin } from './actions';
+  import { isCurrent, isRemoved, ownText, type Listed } from './memory';
   import ProjectForm from './ProjectForm.svelte';
   import { askToRemove } from './removing.svelte';
 
@@ -17,7 +18,7 @@
   let isMoving = $state(false);
   const canMerge = $derived(memories.length > 1 && memories.length <= MERGED_MAX && memories.every(isCurrent));
 
-  async function run(action: typeof merge, ordered = memories) {
+  async function run(action: (memories: Listed[]) => Promise<unknown>, ordered = memories) {
     if (await action(ordered)) clear();
   }
 
@@ -31,13 +32,15 @@
     <b>{figure(memories.length)} selected</b>
     <button class="quiet" onclick={clear}>Select none</button>
     <span class="space"></span>
-    {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Revive</button>{/if}
+    {#if memories.some(isRemoved)}<button onclick={() => run(revive, memories.filter(isRemoved))}>
+        <Icon name="undo" /> Revive
+      </button>{/if}
     <button onclick={askWhy}><Icon name="remove" /> Remove</button>
     <More
       label="More for the selected"
       actions={[
         [memories.every(({ pinned }) => pinned) ? 'Unpin' : 'Pin to every session', () => run(togglePin)],
-        [memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock against assistants', () => run(toggleLock)],
+        [memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock against changes', () => run(toggleLock)],
         ['Move to a project…', () => (isMoving = true)],
         canMerge && ['Merge…', () => (isMerging = true)],
       ]}

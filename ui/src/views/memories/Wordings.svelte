@@ -1,17 +1,25 @@
 <!-- @component What was merged into a memory or repeated it. Each can be split off. -->
 <script lang="ts">
+  import type { Answer } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { moment } from '../../lib/words';
-  import type { Wording } from './memory';
+  import { count, moment } from '../../lib/words';
+  import { offerRelease } from './actions';
+  import type { Listed, Wording } from './memory';
 
   const KINDS: Record<string, string> = {
     merged: 'Merged into it; said',
     original: 'Its text before a merge; said',
     repeated: 'Said again',
   };
-  let { id, wordings }: { id: string; wordings: Wording[] } = $props();
-  const split = (parts?: string) => change('split', { id, parts, reason: 'Decided in the web UI' }, 'Split.');
+  let { memory, wordings }: { memory: Listed; wordings: Wording[] } = $props();
+
+  function split(some: Wording[]) {
+    const inputs = { id: memory.id, parts: some.map(({ id }) => id), reason: 'Decided in the web UI' };
+    const summary = ({ ids = [] }: Answer<'split'>) =>
+      `Split: ${count(ids.length, 'memory stands', 'memories stand')} alone.`;
+    change('split', inputs, summary, offerRelease([memory]));
+  }
 </script>
 
 <ul aria-label="Wordings">
@@ -21,13 +29,13 @@
         <Stored text={wording.text} limit={300} /><br />
         <small>{KINDS[wording.kind]} {moment(wording.at)}</small>
       </p>
-      <button class="quiet" onclick={() => split(wording.id)}>
+      <button class="quiet" onclick={() => split([wording])}>
         {wording.kind === 'original' ? 'Restore' : 'Split off'}
       </button>
     </li>
   {/each}
 </ul>
-{#if wordings.length > 1}<button onclick={() => split()}>Split all</button>{/if}
+{#if wordings.length > 1}<button onclick={() => split(wordings)}>Split all</button>{/if}
 
 <style>
   li {

@@ -1,5 +1,6 @@
 // Unsaved edits by memory id. They survive opening another page, and a reload.
 
+import { call, inBackground, type Failure } from '../../lib/api';
 import { holdsPassword } from '../../lib/passwords';
 import { storageKey } from '../../lib/storage';
 import type { Inspected } from './memory';
@@ -29,6 +30,13 @@ function valueIn(edited: string, { text, object }: Draft['base']): string | unde
 
 const KEY = storageKey('drafts');
 export const drafts: Record<string, Draft> = $state(JSON.parse(sessionStorage.getItem(KEY) ?? '{}'));
+sessionStorage.removeItem(KEY); // it is only there during a reload, so an erasure need not reach it
+
+/** Discard the drafts of memories that have been erased or deleted, by any client. */
+export function dropOrphanedDrafts(): void {
+  for (const id of Object.keys(drafts))
+    inBackground(() => call('lifecycle', { id })).catch(({ status }: Failure) => status === 404 && delete drafts[id]);
+}
 
 /** Begin to edit a memory, unless it has a draft already. */
 export function beginDraft({ memory, text, details }: Inspected): void {

@@ -2,8 +2,9 @@
 <script lang="ts">
   import { call, type Answer } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
-  import { load } from '../../lib/load.svelte';
+  import { load, whenLoaded } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
+  import StoredCheckbox from '../../lib/StoredCheckbox.svelte';
   import { sourceWords, TRUST } from '../memories/memory';
 
   type Flag = 'models' | 'proposed' | 'allow_query';
@@ -15,17 +16,33 @@
   const policy = $derived(loaded.value);
   const seen = (facet: string) => Object.keys(all.value?.counts?.[facet] ?? {}).filter(Boolean);
   const clients = $derived(seen('client').filter((name) => name !== 'window'));
-  const save = (rules: Partial<Policy>) =>
-    change('setPolicy', { ...rules, reason: 'Decided in the web UI' }, 'Policy saved.');
+  /** The policy as the boxes show it. A second one may be ticked before the page has read the first one's change. */
+  let latest = $derived(policy);
 
-  function saveList(name: List, group: HTMLFieldSetElement) {
-    save({ [name]: [...group.querySelectorAll('input')].filter((box) => box.checked).map((box) => box.value) });
+  async function save(rules: Partial<Policy>) {
+    const summary = { text: 'Policy saved.', name: 'A change of what needs your approval.' };
+    if (!(await change('setPolicy', { ...rules, reason: 'Decided in the web UI' }, summary))) latest = policy;
+  }
+
+  function saveInList(name: List, value: string, isChosen: boolean) {
+    const others = (latest?.[name] ?? []).filter((other) => other !== value);
+    const rules = { [name]: isChosen ? [...others, value] : others };
+    latest = latest && { ...latest, ...rules };
+    return save(rules);
+  }
+
+  /** Afterwards the field shows the stored value, whether it was saved or not. */
+  async function saveNumber(name: 'trust_below' | 'days', field: HTMLInputElement | HTMLSelectElement) {
+    if (!field.reportValidity()) return;
+    await save({ [name]: +field.value });
+    await whenLoaded();
+    field.value = String(policy?.[name]);
   }
 </script>
 
 {#snippet flag(name: Flag, label: string)}
   <label>
-    <input type="checkbox" checked={policy?.[name]} onchange={(e) => save({ [name]: e.currentTarget.checked })} />
+    <StoredCheckbox checked={!!policy?.[name]} save={(checked) => save({ [name]: checked })} />
     {label}
   </label>
 {/snippet}
@@ -33,11 +50,11 @@
 {#snippet list(name: List, legend: string, offered: string[])}
   {const chosen = $derived(policy?.[name] ?? [])}
   {#if offered.length || chosen.length}
-    <fieldset onchange={(e) => saveList(name, e.currentTarget)}>
+    <fieldset>
       <legend>{legend}</legend>
       {#each new Set([...offered, ...chosen]) as value (value)}
         <label>
-          <input type="checkbox" {value} checked={chosen.includes(value)} />
+          <StoredCheckbox checked={chosen.includes(value)} save={(checked) => saveInList(name, value, checked)} />
           <bdi>{name === 'sources' ? sourceWords({ source: value })[0] : value}</bdi>
         </label>
       {/each}
@@ -55,7 +72,7 @@
     {@render flag('proposed', 'What they propose as a guess')}
     <label>
       By trust
-      <select value={policy.trust_below} onchange={(e) => save({ trust_below: +e.currentTarget.value })}>
+      <select value={policy.trust_below} onchange={(e) => saveNumber('trust_below', e.currentTarget)}>
         {#each ['No rule', ...TRUST.slice(2).map((level) => `Less than ${level.toLowerCase()}`)] as words, place}<option
             value={place + 1}
           >
@@ -64,7 +81,7 @@
       </select>
     </label>
     {@render list('sources', 'By origin', ['llm_inference', 'external_tool', 'external_api', 'memory_transfer'])}
-    {@render list('types', 'By type', ['fact', 'decision', 'preference', 'skill', 'intention'])}
+    {@render list('types', 'By type', ['fact', 'decision', 'preference', 'skill', 'intention', 'observation'])}
     {@render list('clients', 'By assistant', clients)}
     {@render list('spaces', 'By space', seen('space'))}
     <h2>More settings</h2>
@@ -77,7 +94,7 @@
         max="36500"
         required
         value={policy.days}
-        onchange={(e) => e.currentTarget.reportValidity() && save({ days: +e.currentTarget.value })}
+        onchange={(e) => saveNumber('days', e.currentTarget)}
       /> days
     </label>
     <p class="none">An expired question approves nothing and removes nothing.</p>

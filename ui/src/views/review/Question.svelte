@@ -1,11 +1,12 @@
 <!-- @component One case, with a key for each answer. -->
 <script lang="ts">
   import { call } from '../../lib/api';
-  import { say } from '../../lib/changes.svelte';
+  import { isIgnoredGesture, say } from '../../lib/changes.svelte';
   import { keys, type Bindings } from '../../lib/keys.svelte';
-  import { drafts } from '../memories/drafts.svelte';
+  import { revive } from '../memories/actions';
+  import { beginDraft, drafts } from '../memories/drafts.svelte';
   import { askToErase } from '../memories/erasing.svelte';
-  import { revive, type Listed } from '../memories/memory';
+  import type { Listed } from '../memories/memory';
   import { askToRemove } from '../memories/removing.svelte';
   import Card from './Card.svelte';
   import { KINDS, type Case, type DONE } from './cases';
@@ -30,7 +31,10 @@
       };
     if (kind === 'deleted')
       return {
-        x: ['Remove them all', () => confirm('Remove them all? It cannot be undone.') && decide('retract', memories)],
+        x: [
+          'Remove them all',
+          () => !isIgnoredGesture() && confirm('Remove them all? It cannot be undone.') && decide('retract', memories),
+        ],
         'v r': ['Revive them all', () => decide('keep', memories)],
         s: ['Later', skip],
       };
@@ -39,7 +43,7 @@
         y: ['Yes, keep it', () => decide('keep', memories)],
         n: ['No, it is wrong', () => decide('retract', memories)],
         a: ['No, it is outdated', () => decide('archive', memories)],
-        'r Delete': ['Remove…', () => askToRemove(memories, skip)],
+        'r Delete': ['Remove…', () => askToRemove(memories)],
         e: ['Correct', () => edit().catch(({ message }) => say(message))],
         s: ['Later', skip],
       };
@@ -57,11 +61,7 @@
 
   const answerTo = (key: string) => Object.entries(answers).find(([names]) => names.startsWith(key))![1];
 
-  async function edit() {
-    const { memory, text, details } = await call('inspect', { id: first.id });
-    const base = { text, object: details?.object };
-    drafts[memory.id] ??= { base, ...base, reason: '' };
-  }
+  const edit = async () => beginDraft(await call('inspect', { id: first.id }));
 </script>
 
 {#snippet buttons(names: string)}

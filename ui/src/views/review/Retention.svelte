@@ -3,13 +3,19 @@
   import Stored from '../../lib/Stored.svelte';
   import { call } from '../../lib/api';
   import { load } from '../../lib/load.svelte';
+  import Pager from '../../lib/Pager.svelte';
   import { address } from '../../lib/route.svelte';
   import { count, date, exact, figure } from '../../lib/words';
 
   const loaded = load(() => call('retention', {}));
   const rules = $derived(loaded.value?.rules);
-  /** The same for equal rules. A preview judges every memory, so it is not repeated after each commit. */
-  const rulesText = $derived(JSON.stringify(rules));
+  const hasRules = $derived(!!rules?.length);
+  /** The memories that one answer lists. */
+  const PAGE = 100;
+  const IMPORTANCE = ['', '', 'very low', 'up to low', 'up to medium', 'up to high'];
+  let skip = $state(0);
+  const previewed = load(async () => (hasRules ? call('setRetention', { dry_run: true, skip }) : undefined));
+  const preview = $derived(previewed.value);
 </script>
 
 <div class="retention">
@@ -32,54 +38,53 @@
           <tr>
             <td>{rule.days}</td>
             <td>{rule.types?.join(', ') ?? 'all'}</td>
-            <td>{rule.importance_below ? `below ${rule.importance_below}` : 'any'}</td>
+            <td>{rule.importance_below ? IMPORTANCE[rule.importance_below] : 'any'}</td>
             <td><bdi>{rule.space === '' ? 'the default one' : (rule.space ?? 'all')}</bdi></td>
           </tr>
         {/each}
       </tbody>
     </table>
-    {#key rulesText}
-      {#await call('setRetention', { dry_run: true })}
-        <p role="status">Finding what is due…</p>
-      {:then preview}
-        <h2>Due now</h2>
-        <p>{preview.due ? `The next run deletes ${count(preview.due, 'memory', 'memories')}.` : 'Nothing is due.'}</p>
-        {#if preview.examples}
-          <ul aria-label="Examples">
-            {#each preview.examples as { at, content, space }}
-              <li>
-                <span><Stored text={content} verbatim /></span>
-                <small>
-                  {date(at)}{#if space}, in the space <bdi>{space}</bdi>{/if}
-                </small>
-              </li>
+    {#if previewed.error?.status}
+      <p class="none">There is no preview. {previewed.error.message}</p>
+    {:else if !preview}
+      <p role="status">Finding what is due…</p>
+    {:else}
+      <h2>Due now</h2>
+      <p>{preview.due ? `The next run deletes ${count(preview.due, 'memory', 'memories')}.` : 'Nothing is due.'}</p>
+      {#if preview.examples}
+        <ul aria-label="Due memories">
+          {#each preview.examples as { at, content, space }}
+            <li>
+              <span><Stored text={content} verbatim /></span>
+              <small>
+                {date(at)}{#if space}, in the space <bdi>{space}</bdi>{/if}
+              </small>
+            </li>
+          {/each}
+        </ul>
+      {/if}
+      <Pager bind:skip size={PAGE} total={preview.due} />
+      {#if preview.put_off}
+        <h2>Put off</h2>
+        <p>
+          {count(preview.put_off, 'memory stays', 'memories stay')} until {exact(preview.put_off_until)}, in case the
+          clock is wrong. It has jumped ahead, or the store was closed for more than three days.
+        </p>
+      {/if}
+      {#if preview.spared}
+        <h2>As old, but kept</h2>
+        <table aria-label="Kept">
+          <thead>
+            <tr><th>Memories</th><th>Why</th></tr>
+          </thead>
+          <tbody>
+            {#each Object.entries(preview.spared) as [why, number]}
+              <tr><td>{figure(number)}</td><td>{why}</td></tr>
             {/each}
-          </ul>
-        {/if}
-        {#if preview.put_off}
-          <h2>Put off</h2>
-          <p>
-            {count(preview.put_off, 'memory stays', 'memories stay')} until {exact(preview.put_off_until)}, in case the
-            clock is wrong. It has jumped ahead, or the store was closed for more than three days.
-          </p>
-        {/if}
-        {#if preview.spared}
-          <h2>As old, but kept</h2>
-          <table aria-label="Kept">
-            <thead>
-              <tr><th>Memories</th><th>Why</th></tr>
-            </thead>
-            <tbody>
-              {#each Object.entries(preview.spared) as [why, number]}
-                <tr><td>{figure(number)}</td><td>{why}</td></tr>
-              {/each}
-            </tbody>
-          </table>
-        {/if}
-      {:catch failure}
-        <p class="none">There is no preview. {failure.message}</p>
-      {/await}
-    {/key}
+          </tbody>
+        </table>
+      {/if}
+    {/if}
   {/if}
 </div>
 

@@ -11,6 +11,7 @@
   import { address, go, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { count } from '../../lib/words';
+  import { drawn, offerRelease, ofOne } from '../memories/actions';
   import { ownText, type Listed } from '../memories/memory';
   import Policy from './Policy.svelte';
   import Question from './Question.svelte';
@@ -20,11 +21,14 @@
   const expired = $derived(!!route.params.expired);
   const review = load(() => call('review', { expired, including: untrack(() => route.id) }) as Promise<Review>);
   const cases = $derived(review.value?.cases ?? []);
-  const current = $derived(cases.find(({ memories }) => memories.some(({ id }) => id === route.id)) ?? cases.at(0));
+  /** Where the shown case was. When it leaves the queue, the next one takes its place. */
+  let lastPlace = 0;
+  const current = $derived(
+    cases.find(({ memories }) => memories.some(({ id }) => id === route.id)) ?? cases.at(lastPlace) ?? cases.at(0),
+  );
   const hasNew = $derived(cases.some(({ kind }) => kind === 'new' || kind === 'changed'));
   /** The cases decided here. One that returns was undone. */
   const decided = new Set<string>();
-  let isDeciding = false;
 
   const show = (one?: Case) => one && route.view === 'review' && go('review', newer(one).id, route.params, true);
   const beside = (step: number) => current && cases.at((cases.indexOf(current) + step) % cases.length);
@@ -35,26 +39,24 @@
     untrack(() => show(undone ?? current));
   });
   $effect(() => {
+    if (current) lastPlace = cases.indexOf(current);
+  });
+  $effect(() => {
     if (!route.id && !review.loading) show(current);
   });
 
+  /** The next case is shown only once the queue has been read again, so a second decision meanwhile is for this one. */
   async function decide(verdict: keyof typeof DONE, memories: Listed[]) {
-    const [id, next] = [newer(current!).id, beside(1)];
-    if (isDeciding || decided.has(id)) return;
-    const [ids, expected] = [memories.map(({ id }) => id), memories.map(({ version }) => version)];
-    const inputs = { ids, expected, verdict, reason: `${DONE[verdict]} in the review` };
-    isDeciding = true;
-    if (await change('decide', inputs, `${DONE[verdict]}.`)) {
-      decided.add(id);
-      show(next);
-    }
-    isDeciding = false;
+    const { id } = newer(current!);
+    if (decided.has(id)) return;
+    const inputs = { ...drawn(memories), verdict, reason: `${DONE[verdict]} in the review` };
+    if (await change('decide', inputs, ofOne(DONE[verdict], memories[0]), offerRelease(memories))) decided.add(id);
   }
 
   function keepAll() {
-    const reason = 'Kept all new memories';
-    if (hasNew && !route.params.policy && !route.params.retention)
-      change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
+    if (!hasNew || route.params.policy || route.params.retention) return;
+    const inputs = { newest: review.value?.newest, reason: 'Kept all new memories' };
+    change('keepAll', inputs, ({ kept = 0 }) => `Kept ${count(kept, 'new memory', 'new memories')}.`);
   }
 
   keys('Review', () => ({

@@ -51,7 +51,11 @@ export const KINDS = {
   },
   due: { label: 'Due', question: 'Is this still right?', why: 'The day set for checking it has come.' },
   duplicate: { label: 'Twice', question: 'Is this the same?', why: 'They are worded much alike.' },
-  changed: { label: 'Changed', question: 'Is this right?', why: 'An assistant changed it since your last review.' },
+  changed: {
+    label: 'Changed',
+    question: 'Is this right?',
+    why: 'An assistant has changed it, or your decision was undone.',
+  },
   new: { label: 'New', question: 'Is this right?', why: 'It was stored since your last review, and is in use.' },
 };
 
