@@ -2,6 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte';
   import { inBackground, post } from './lib/api';
+  import { moment } from './lib/words';
 
   const REFRESH_MS = 30_000;
   const text = `CALL db.copies() YIELD kind, name, state, followed, problem
@@ -34,7 +35,7 @@
       {#each copies as [kind, name, status, time, problem]}
         <li>
           <b>{kind} {name}</b>: {status === 'pending' ? 'may hold erased data' : status}.
-          {#if time}Last followed {new Date(time).toLocaleString()}.{/if}
+          {#if time}Last followed {moment(time)}.{/if}
           {problem}
         </li>
       {/each}

@@ -1,7 +1,9 @@
-<!-- @component What keeps the store from taking what it is told, above every view. -->
+<!-- @component What keeps the store from taking what it is told, and its time zone, above every view. -->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { health, readHealth } from './lib/health.svelte';
+  import { store } from './lib/store.svelte';
+  import { isBrowserZone, zone } from './lib/words';
 
   const REFRESH_MS = 30_000;
 
@@ -15,6 +17,9 @@
 {#each health.problems as problem}
   <p role="alert">{problem}</p>
 {/each}
+{#if store.about && !isBrowserZone()}
+  <p class="zone">Times are in the database’s zone, {zone()}.</p>
+{/if}
 
 <style>
   p {
@@ -22,5 +27,11 @@
     text-align: center;
     background: var(--marker-soft);
     border-bottom: 1px solid var(--line);
+  }
+  .zone {
+    padding-block: 3px;
+    font-size: 12px;
+    color: var(--soft);
+    background: none;
   }
 </style>

@@ -11,6 +11,8 @@ export interface About {
   path?: string;
   /** The space that a restricted caller writes to. */
   home?: string;
+  /** The name of its time zone. */
+  zone: string;
   writes: boolean;
   administers: boolean;
   has_memories: boolean;
@@ -20,6 +22,8 @@ export interface About {
   machines: [string, string][];
   /** The name and title of each assistant that gets a briefing. Those in use come first. */
   assistants: [string, string][];
+  /** If a `project` was asked for: what a hook reports when it works there. */
+  place?: { current_project: string[]; branches: string[]; is_repository: boolean };
 }
 
 /** Stands for a missing value, because the address drops empty ones. */

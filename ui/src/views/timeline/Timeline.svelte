@@ -6,15 +6,14 @@
   import Pages from '../../lib/Pages.svelte';
   import Query from '../../lib/Query.svelte';
   import { go, route } from '../../lib/route.svelte';
-  import { day } from '../../lib/words';
+  import { day, zone } from '../../lib/words';
   import { stepping } from '../activity/stepping';
   import Session from './Session.svelte';
   import Weeks from './Weeks.svelte';
 
   const ROWS = 12;
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const start = $derived(route.params.page?.split('_') ?? [route.params.day]);
-  const timeline = load(() => call('timeline', { day: start[0], skip: start[1], zone, limit: ROWS + 1 }));
+  const timeline = load(() => call('timeline', { day: start[0], skip: start[1], limit: ROWS + 1 }));
   const conversations = $derived(timeline.value?.conversations?.slice(0, ROWS) ?? []);
   const next = $derived(timeline.value?.conversations?.[ROWS]);
 
@@ -48,7 +47,7 @@
       <h2>{day(date)}</h2>
       <div>
         {#each conversations.filter((one) => one.day === date) as conversation (conversation.session ?? 0)}
-          <Session {conversation} {zone} />
+          <Session {conversation} zone={zone()} />
         {/each}
       </div>
     </section>
