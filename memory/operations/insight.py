@@ -15,11 +15,10 @@ from ..call import Call
 from ..fields import Choice
 from ..model.status import has_lapsed
 from ..model.stored_values import as_fields_of
-from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..operation_result import OperationResult
 from ..response import Given, Response
-from ..schema import CURRENT
+from ..schema import CURRENT, IS_MEMORY
 from ..selecting.conditions import Condition, Predicate, all_of
 from ..selection import StatisticsFilters, read_conditions
 
@@ -44,7 +43,7 @@ _DISPUTED: Final = "MATCH (m:Memory)-[:CONTRADICTS]-(:Memory) RETURN collect(DIS
 _USED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN collect(id(m))"
 _FATES: Final = """\
 count(*) AS learned, id(m) IN $used AS used, m.revision IS NOT NULL AS corrected,
-  id(m) IN $disputed AS disputed, m.status AS status, id(m) IN $printed AS printed"""
+  id(m) IN $disputed AS disputed, m.status AS status, m.hidden AS hidden, id(m) IN $printed AS printed"""
 
 
 class Grouping(Choice):
@@ -54,7 +53,7 @@ class Grouping(Choice):
 
 
 class Group(OperationResult, msgspec.Struct):
-    """The memories learned in a period or from an origin, and what has become of them until now."""
+    """The memories that were said in a period or came from an origin, and what has become of them until now."""
 
     name: Annotated[str | None, "The origin, or the period's first day."]
     learned: int = 0
@@ -65,6 +64,9 @@ class Group(OperationResult, msgspec.Struct):
     replaced: int = 0
     retracted: int = 0
     terminal_only: int = 0
+    sent: int = 0
+    pending: int = 0
+    hidden: int = 0
 
 
 class Statistics(OperationResult, msgspec.Struct):
@@ -133,7 +135,8 @@ def statistics(
 
 def _count_groups(call: Call, by: str | None, zone: str, conditions: Sequence[Condition]) -> tuple[Group, list[Group]]:
     """Return the total, and the groups: periods newest first, others largest first."""
-    is_counted = Predicate(f"m.status IS NOT NULL AND {IS_ADMITTED}", {})
+    # These are all that `browse` lists. The guard keeps the withheld ones from a model.
+    is_counted = Predicate(IS_MEMORY, {})
     where, parameters = all_of([is_counted, *(condition.predicate(call) for condition in conditions)])
     given = call.state.question_log.given()
     parameters["used"] = call.rows(_USED, ids=sorted(given.to_anyone))[0][0]
@@ -148,19 +151,22 @@ def _count_groups(call: Call, by: str | None, zone: str, conditions: Sequence[Co
     total = Group(None)
     groups: dict[Any, Group] = {}
     rows = call.rows("\n".join(lines), **parameters, disputed=call.rows(_DISPUTED)[0][0])
-    for value, count, is_used, is_corrected, is_disputed, status, is_printed in paced(rows):
-        name = None if value is None else str(value)
+    for value, count, is_used, is_corrected, is_disputed, status, is_hidden, is_printed in paced(rows):
+        name = None if value in (None, "") else str(value)
         if value is not None and by in _PERIODS:
             name = _find_first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
         for group in (total, groups.setdefault(name, Group(name))):
             group.learned += count
             group.used += count * is_used
             group.terminal_only += count * is_printed
+            group.sent += count * (is_used and not is_printed)
             group.never_recalled += count * (not is_used)
             group.corrected += count * is_corrected
             group.contradicted += count * (is_disputed or status == "conflict")
             group.replaced += count * (status == "ended")
-            group.retracted += count * (status == "retracted")
+            group.retracted += count * (status == "retracted" and not is_hidden)
+            group.pending += count * (status == "pending")
+            group.hidden += count * bool(is_hidden)
     ordered = sorted(groups.values() if by else (), key=lambda group: group.name or "")
     return total, ordered[::-1] if by in _PERIODS else sorted(ordered, key=lambda group: -group.learned)
 

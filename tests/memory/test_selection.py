@@ -143,9 +143,9 @@ def test_a_filter_selects_the_same_in_every_operation(db, operation, name):
     assert any(expected != ALL for _, expected in cases), "an operation that ignores the filter must fail"
     for value, expected in cases:
         if operation == "statistics":
-            # It also counts the memories that are no longer current, but none without a status.
+            # It also counts the memories that are no longer current.
             everything = db.memory.browse(state="all", **{name: value}).total
-            assert db.memory.statistics(**{name: value}).total.learned == everything - ("unmarked" in expected), value
+            assert db.memory.statistics(**{name: value}).total.learned == everything, value
         else:
             assert read(db, operation, {name: value}) == expected, value
 

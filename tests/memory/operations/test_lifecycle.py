@@ -162,6 +162,24 @@ def test_statistics_by_time_source_and_session(memory, model):
 def test_the_days_of_statistics_change_exactly_at_midnight(year):
     with memoradb.open() as db:
         times = [f"{year}-12-30T23:59:59.999+05:45", f"{year}-12-31T00:00+05:45"] * 100
-        db.execute("UNWIND $times AS at CREATE (:Memory {status: 'active', at: datetime(at)})", {"times": times})
+        db.execute("UNWIND $times AS at CREATE (:Memory {id: at, content: at, at: datetime(at)})", {"times": times})
         groups = db.memory.statistics("day", zone="+05:45").groups
     assert [(group.name, group.learned) for group in groups] == [(f"{year}-12-31", 100), (f"{year}-12-30", 100)]
+
+
+def test_each_group_of_statistics_counts_what_browse_lists(memory, model):
+    ids = trip(memory, source="user_input")
+    memory.forget(ids[0], "hide")
+    memory.forget(ids[1], "retract")
+    memory.store("Mine", space="x")
+    memory.set_policy(models=True)
+    waiting = [model.store(text).id for text in ("Bo has a bike", "Ada likes tea")]
+    memory.forget(waiting[0], "retract")
+    for by in ("source", "client", "space"):
+        for group in memory.statistics(by).groups:
+            states = memory.browse(state="all", **{by: group.name or ""}).counts["state"]
+            listed = [states.get(state, 0) for state in ("all", "pending", "retracted", "hidden")]
+            assert [group.learned, group.pending, group.retracted, group.hidden] == listed, (by, group.name)
+    assert memory.statistics("day").total.learned == memory.browse(state="all").total == 7
+    seen = model.statistics("day").total
+    assert (seen.learned, seen.pending, seen.hidden) == (4, 0, 0)

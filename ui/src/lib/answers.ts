@@ -926,6 +926,9 @@ export interface Answers {
       replaced: number;
       retracted: number;
       terminal_only: number;
+      sent: number;
+      pending: number;
+      hidden: number;
     };
     groups?: {
       name?: string;
@@ -937,6 +940,9 @@ export interface Answers {
       replaced: number;
       retracted: number;
       terminal_only: number;
+      sent: number;
+      pending: number;
+      hidden: number;
     }[];
     recorded_since?: string;
   };

@@ -1,26 +1,27 @@
-<!-- @component What was learned in each period or from each origin, and what became of it. -->
+<!-- @component The memories of each period or origin, and what became of them. -->
 <script lang="ts">
   import { call, type Answer, type Item } from '../../lib/api';
   import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
+  import { NONE } from '../../lib/store.svelte';
   import Title from '../../lib/Title.svelte';
   import { count, date, figure, month } from '../../lib/words';
-  import { sourceWords } from '../memories/memory';
+  import { sourceWords, STATES } from '../memories/memory';
 
   const COLUMNS = {
-    learned: 'Learned',
-    used: 'Given',
+    learned: 'Memories',
+    sent: 'Given',
     terminal_only: 'Terminal only',
     corrected: 'Corrected',
     contradicted: 'Contradicted',
-    retracted: 'Wrong',
+    pending: STATES.pending,
+    retracted: STATES.retracted,
+    hidden: STATES.hidden,
   };
   type Column = keyof typeof COLUMNS;
   type Group = Item<Answer<'statistics'>['groups']>;
-  /** Here, `used` counts only what assistants were given. */
-  const withoutTerminal = (group: Group): Group => ({ ...group, used: group.used - group.terminal_only });
   const GROUPINGS = [
     { by: 'day', label: 'Day', words: date },
     { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
@@ -29,15 +30,14 @@
     { by: 'session', label: 'Conversation', words: (name?: string) => name, isFilter: true },
     { by: 'client', label: 'Assistant', words: who, isFilter: true },
   ];
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
   const chosen = $derived(GROUPINGS.find(({ by }) => by === route.params.by) ?? GROUPINGS[1]);
   let limit = $state(15);
+  // It follows questions too, since they change what was given.
   const answer = load(async () => {
     const grouping = chosen;
-    const { total, groups, ...rest } = await call('statistics', { by: grouping.by, zone, limit: limit + 1 });
-    return { ...grouping, ...rest, total: total && withoutTerminal(total), groups: groups?.map(withoutTerminal) };
-  });
+    return { ...grouping, ...(await call('statistics', { by: grouping.by, limit: limit + 1 })) };
+  }, 'activity');
   const total = $derived(answer.value?.total);
   const columns = $derived((Object.keys(COLUMNS) as Column[]).filter((column) => total?.[column]));
 </script>
@@ -50,8 +50,8 @@
   <h1>What became of your memories</h1>
   <p class="lead">
     {#if total?.learned}
-      {count(total.learned, 'memory was', 'memories were')} learned.
-      {#if total.used}Assistants were given {figure(total.used)} of them.
+      {count(total.learned, 'memory is', 'memories are')} stored, in use or not.
+      {#if total.sent}Assistants were given {figure(total.sent)} of them.
       {:else}The query log shows none sent to an assistant yet.{/if}
       {#if total.terminal_only}{count(total.terminal_only, 'was', 'were')} only printed in a terminal.{/if}
     {/if}
@@ -81,13 +81,15 @@
         {#each groups.slice(0, limit) as group (group.name)}
           <tr>
             <th scope="row">
-              {#if isFilter && group.name}
-                <a href={address('memories', '', { [by]: group.name, state: 'all' })}>
-                  {#if by === 'session'}<Title session={group.name} />{:else}<bdi>{words(group.name)}</bdi>{/if}
+              {#if isFilter && (group.name || by !== 'session')}
+                <a href={address('memories', '', { [by]: group.name ?? NONE, state: 'all' })}>
+                  {#if by === 'session' && group.name}<Title session={group.name} />{:else}<bdi>
+                      {words(group.name)}
+                    </bdi>{/if}
                 </a>
               {:else}{words(group.name) || 'None'}{/if}
               <div class="bar" style:width="{(group.learned / most) * 100}%">
-                <div style:width="{(group.used / group.learned) * 100}%"></div>
+                <div style:width="{(group.sent / group.learned) * 100}%"></div>
               </div>
             </th>
             {@render counts(group)}
@@ -96,16 +98,17 @@
       </tbody>
       {#if total}<tfoot><tr><th scope="row">All</th>{@render counts(total)}</tr></tfoot>{/if}
     </table>
-    {#if total?.used}
+    {#if !isFilter}<p class="none">A memory counts for the day on which it was said, as in the timeline.</p>{/if}
+    {#if total?.sent}
       <p class="none">
         The blue part of a bar is what an assistant was given.
         {#if recorded_since}The query log begins on {date(recorded_since)}.{/if}
       </p>{/if}
     {#if groups.length > limit}<button onclick={() => (limit *= 4)}>More rows</button>{/if}
-    <Query text={`CALL memory.statistics('${by}', {zone: '${zone}'}) YIELD groups`} />
+    <Query text={`CALL memory.statistics('${by}') YIELD groups`} />
   </section>
 {:else if answer.value}
-  <div class="empty"><p>Nothing has been learned yet.</p></div>
+  <div class="empty"><p>Nothing is remembered yet.</p></div>
 {/if}
 
 <style>
