@@ -4,7 +4,7 @@
   import { load } from '../../lib/load.svelte';
   import Loading from '../../lib/Loading.svelte';
   import { go, route } from '../../lib/route.svelte';
-  import { chosen, store } from '../../lib/store.svelte';
+  import { askStore, chosen, store, type About } from '../../lib/store.svelte';
   import Line from './Line.svelte';
 
   const known = load(() => call('browse', { limit: 0 }));
@@ -12,9 +12,19 @@
   const selected = $derived(assistants.find(([name]) => name === route.params.assistant) ?? assistants.at(0));
   const assistant = $derived(selected?.[0]);
   const title = $derived(selected?.[1] ?? 'the assistant');
-  const briefing = load(() =>
-    call('briefing', { assistant, space: chosen('space'), current_project: chosen('project') }),
-  );
+  const briefing = load(async () => {
+    const inputs = { assistant, space: chosen('space') };
+    const project = chosen('project');
+    const wanted = route.params.branch;
+    const place = project ? (await askStore<About>('about', { project })).place : undefined;
+    const branch = place?.branches.find((name) => name === wanted) ?? place?.branches[0];
+    const { text, ids } = await call('briefing', { ...inputs, current_project: place?.current_project, branch });
+    return { text, ids: [...new Set(ids)], branch, branches: place?.is_repository ? place.branches : [] };
+  });
+  /** The chosen value is among them even if it has no memory in use. */
+  const optionsOf = (name: string) =>
+    new Set([...Object.keys(known.value?.counts?.[name] ?? {}), chosen(name)].filter(Boolean));
+  const choose = (name: string, value: string) => go('briefing', '', { ...route.params, [name]: value });
 </script>
 
 <header class="top">
@@ -25,7 +35,7 @@
       <select
         aria-label="Assistant"
         value={assistant}
-        onchange={(event) => go('briefing', '', { ...route.params, assistant: event.currentTarget.value })}
+        onchange={(event) => choose('assistant', event.currentTarget.value)}
       >
         {#each assistants as [value, label]}<option {value}>{label}</option>{/each}
       </select>
@@ -35,33 +45,49 @@
         <select
           aria-label={label}
           value={route.params[name] ?? ''}
-          onchange={(event) => go('briefing', '', { ...route.params, [name]: event.currentTarget.value })}
+          onchange={(event) => choose(name, event.currentTarget.value)}
         >
           <option value="">{unset}</option>
-          {#each Object.keys(known.value?.counts?.[name] ?? {}).filter(Boolean) as value}<option>{value}</option>{/each}
+          {#each optionsOf(name) as value}<option>{value}</option>{/each}
         </select>
       </span>
     {/each}
+    {#if briefing.value?.branches.length}
+      <span class="choice on">
+        <select
+          aria-label="Branch"
+          value={briefing.value.branch}
+          onchange={(event) => choose('branch', event.currentTarget.value)}
+        >
+          {#each briefing.value.branches as name (name)}<option>{name}</option>{/each}
+        </select>
+      </span>
+    {/if}
     {#if store.about?.writes}<button onclick={() => (store.dialog = 'pin')}>New line</button>{/if}
   </div>
   {#if briefing.error?.status}<p class="error" role="alert">{briefing.error.message}</p>{/if}
 </header>
 
-{#if briefing.value?.ids?.length}
+{#if briefing.value}
   <div class="briefing">
-    <ul aria-label="The briefing’s memories">
-      {#each briefing.value.ids ?? [] as id (id)}<Line {id} />{/each}
-    </ul>
-    <section>
-      <h2>As {title} reads it</h2>
-      <pre class="note">{briefing.value.text}</pre>
-    </section>
-  </div>
-{:else if briefing.value}
-  <div class="empty">
-    <h2>The briefing is empty</h2>
-    <p>Write a line, or pin a memory, and assistants are told it before you say anything.</p>
-    <p>Instruction files that {title} loads itself are not sent again.</p>
+    {#if briefing.value.ids.length}
+      <ul aria-label="The briefing’s memories">
+        {#each briefing.value.ids as id (id)}<Line {id} />{/each}
+      </ul>
+    {:else}
+      <div class="empty">
+        <h2>The briefing has no memories</h2>
+        <p>Write a line, or pin a memory, and assistants are told it before you say anything.</p>
+        <p>Instruction files that {title} loads itself are not sent again.</p>
+      </div>
+    {/if}
+    <!-- Without memories, the hook still gives its notices and its request to store rules. -->
+    {#if briefing.value.text}
+      <section>
+        <h2>As {title} reads it</h2>
+        <pre class="note">{briefing.value.text}</pre>
+      </section>
+    {/if}
   </div>
 {:else if !briefing.error}<Loading />{/if}
 

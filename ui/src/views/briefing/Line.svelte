@@ -5,12 +5,13 @@
   import { keys, type Bindings } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
+  import { date, quote } from '../../lib/words';
   import Caption from '../../lib/Caption.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import Editor from '../memories/Editor.svelte';
   import { togglePin } from '../memories/actions';
-  import { ownText, type Inspected } from '../memories/memory';
+  import { ownText, withoutHeading, type Inspected } from '../memories/memory';
   import { askToRemove } from '../memories/removing.svelte';
 
   /** Only memories of a higher importance are repeated in every session. */
@@ -43,9 +44,10 @@
     drafts[id] = { base, ...base, reason: '' };
   }
 
-  function leaveOut({ memory: { version: expected, locked } }: Inspected) {
+  function leaveOut({ text, memory: { version: expected, locked, heading } }: Inspected) {
     const inputs = { id, importance: MINOR, expected, locked: locked || null, reason: 'Left out of the briefing' };
-    change('update', inputs, 'Left out, as less important. Recall still finds it.');
+    const line = quote(withoutHeading({ content: text, heading }));
+    change('update', inputs, `Left ${line} out of the briefing, as less important. Recall still finds it.`);
   }
 </script>
 
@@ -71,7 +73,7 @@
         </summary>
         {#each prompts as prompt (prompt.id)}
           <blockquote>
-            <a href={address('memories', prompt.id)}>{prompt.at?.slice(0, 10) ?? 'Open'}</a>
+            <a href={address('memories', prompt.id)}>{date(prompt.at) || 'Open'}</a>
             <Stored text={prompt.content} limit={300} />
           </blockquote>
         {/each}
