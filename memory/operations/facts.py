@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from itertools import filterfalse
 from typing import Annotated, Any, Final
+from unicodedata import combining, normalize
 
 from msgspec import Struct
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
+from memoradb.core.pieces import paced
 from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call
@@ -85,6 +88,7 @@ def facts(
     call: Call,
     subject: Annotated[str | None, "A name, such as Ada. If omitted, all subjects."] = None,
     *,
+    search: Annotated[str | None, "Instead of `subject`: parts of a name, whatever their case and accents."] = None,
     predicate: Annotated[str | None, "Only this predicate, such as lives_in."] = None,
     at: Annotated[Moment | None, "When the facts were true; by default `believed`, or now."] = None,
     believed: Annotated[Moment | None, "Answer from what was stored at this time, ignoring later corrections."] = None,
@@ -95,18 +99,22 @@ def facts(
     skip: Skip = 0,
 ) -> Response[list[DatedFact]]:
     """List the facts that are true now, were true at a time, or were believed at a time, latest first."""
+    if subject is not None and search:
+        raise ArgumentError("`memory.facts` takes only one of `subject` and `search`.")
     ahead = {} if at or believed else said_ahead(call)
     now = believed or call.now
     at = at or now
     assert isinstance(now, DateTime) and isinstance(at, DateTime)
     within = searched(call, space, spaces)
-    subjects = {} if subject is None else _subjects(call, subject, within or [""])
+    name = search or subject
+    subjects = {} if name is None else _subjects(call, name, within or [""])
     needs_past = believed and not (subject and _is_unchanged(call, subjects, now))
+    as_of = "AS OF $believed " if needs_past else ""
     condition, order = _WHICH[which]
     if ahead:
         condition = _WHICH_WITH_FAST_CLOCK.get(which, condition)
     lines = [
-        ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
+        as_of + (_OF_ALL if name is None else _OF_SUBJECT),
         f"  AND m.status IN {_BELIEVED} AND {condition_of(within)}"
         + ("" if predicate is None else " AND m.predicate IN $predicates"),
         f"  AND {condition} AND {IS_MEMORY}",
@@ -117,6 +125,9 @@ def facts(
     given["said"] = [time for times in ahead.values() for time in times]
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
+        if search:
+            known = call.rows(f"{as_of}{_OF_ALL} RETURN DISTINCT m.subject", believed=believed)
+            given["subjects"] += _names_with(search, [str(stored) for (stored,) in known])
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))
     except HistoryUnavailable as error:
         if error.horizon or now.utc_ns() > call.context.now_ns:
@@ -133,6 +144,25 @@ def _subjects(call: Call, subject: str, spaces: list[str]) -> dict[str, Any]:
     """Return the parameters of ``IS_OF_SUBJECT`` for the names that a subject has in any of some spaces."""
     each = [names.subjects(names.meant(subject, {})) for names in (Names(call, space) for space in spaces)]
     return {name: [value for one in each for value in one[name]] for name in each[0]}
+
+
+def _names_with(search: str, names: list[str]) -> list[str]:
+    """Return the names that contain each word of a search.
+
+    >>> _names_with("lund zoe", ["Zoë Lund", "Zoe Berg"])
+    ['Zoë Lund']
+    """
+    words = _without_accents(search).split()
+    found: list[str] = []
+    for name in paced(names):
+        plain = _without_accents(name)
+        if all(word in plain for word in words):
+            found.append(name)
+    return found
+
+
+def _without_accents(text: str) -> str:
+    return "".join(filterfalse(combining, normalize("NFKD", text.casefold())))
 
 
 def _is_unchanged(call: Call, subjects: dict[str, Any], since: DateTime) -> bool:

@@ -12,19 +12,30 @@
   const ROWS = 30;
   const WHICH = { 'Current facts': undefined, 'Past facts': 'ended', Everything: 'all' };
   const FIELDS = [
-    ['subject', 'About', 'search', 'Anyone'],
+    ['search', 'About', 'search', 'Anyone'],
     ['at', 'True on', 'date'],
     ['believed', 'As believed at', 'datetime-local'],
     ['space', 'Space', 'search', 'None'],
   ];
 
-  const { subject, at, believed, space, which, page } = $derived(route.params);
+  const { subject, search, at, believed, space, which, page } = $derived(route.params);
   const skip = $derived(Number(page) || 0);
-  const options = $derived({ which, at: instant(at && `${at}T23:59:59`), believed: instant(believed), space, skip });
+  const options = $derived({
+    search,
+    which,
+    at: instant(at && `${at}T23:59:59`),
+    believed: instant(believed),
+    space,
+    skip,
+  });
   const answer = load(() => call('facts', { subject, ...options, limit: ROWS + 1 }));
   const facts = $derived(answer.value?.facts.slice(0, ROWS) ?? []);
   const given = $derived(Object.entries(options).flatMap(([k, v]) => (v ? `${k}: ${JSON.stringify(v)}` : [])));
   const filter = (more: Params) => go('facts', '', { ...route.params, page: 0, ...more }, true);
+  /** A name in the list leads to exactly that subject, which the search field shows until it is edited. */
+  const fields = $derived<Record<string, string | undefined>>({ ...route.params, search: search ?? subject });
+  const edit = (name: string, value: string) =>
+    filter(name === 'search' ? { search: value, subject: '' } : { [name]: value });
 
   keys('Facts', () => stepping('main .fact'));
 </script>
@@ -39,8 +50,8 @@
         <input
           {type}
           {placeholder}
-          value={route.params[name] ?? ''}
-          onchange={(event) => filter({ [name]: event.currentTarget.value })}
+          value={fields[name] ?? ''}
+          onchange={(event) => edit(name, event.currentTarget.value)}
         />
       </label>
     {/each}

@@ -13,13 +13,13 @@
   import { STATES } from '../memories/memory';
 
   let { fact }: { fact: Fact } = $props();
-  /** A date without a time is stored as midnight in the store's zone, which is the day before further west. */
+  /** A day is stored as midnight in the zone that the store had then. It stays that day if the zone is changed. */
   const day = (at: string) => date(at.replace(/T00:00(Z|[+-]\d\d:\d\d)$/, ''));
 </script>
 
 <li class="fact" tabindex="-1">
   <p class="said">
-    <a href={address('facts', '', { ...route.params, subject: fact.subject, which: 'all', page: 0 })}>
+    <a href={address('facts', '', { ...route.params, subject: fact.subject, search: '', which: 'all', page: 0 })}>
       <bdi>{fact.subject}</bdi>
     </a>
     <bdi class="none">{fact.predicate?.replaceAll('_', ' ')}</bdi>
