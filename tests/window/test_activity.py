@@ -15,6 +15,7 @@ from memoradb.server.owner_token import ensure_token
 from tests.memory.operations.clients import client, current
 from tests.ports import free_port
 from tests.server.mcp.talking import talk
+from tests.window.browser import settle
 
 WRONG, RIGHT = "The last ferry leaves at 21:40", "The last ferry leaves at 20:10"
 QUESTION = "When does the last ferry leave?"
@@ -99,6 +100,7 @@ def test_a_session_shows_what_it_was_given_and_why_and_one_key_corrects_it(db, w
     page.get_by_label("The memory’s text").fill(RIGHT)  # noqa: RUF001
     page.keyboard.press("Control+Enter")
     expect(session.locator(".given").last).to_contain_text(f"{WRONG} now says {RIGHT}")
+    settle(page)
     page.keyboard.type("kr")
     page.get_by_role("dialog").get_by_role("button", name="Outdated").click()
     expect(listed.last).to_contain_text("2 changed since")
@@ -149,11 +151,14 @@ def test_the_trail_is_filtered_paged_saved_and_undone(db, window) -> None:
     assert [json.loads(line)["memories"][0]["content"] for line in saved("JSON lines")] == texts[::-1]
     assert [row["content"] for row in csv.DictReader(saved("CSV"))][::-1] == ["'=1+1", *texts[1:]]
     page.get_by_role("button", name="Undo all down to here").nth(1).click()
+    expect(page.get_by_role("status")).to_contain_text("Undid 2 changes to 2 memories.")
     expect(page.get_by_text("undone", exact=True)).to_have_count(2)
     page.keyboard.press("]")
     expect(page.locator(".entry")).to_contain_text(["<img src=x", "=1+1"])
+    settle(page)
     page.locator(".entry").last.get_by_role("button", name="Undo", exact=True).click()
     expect(page.locator(".entry").last).to_contain_text("undone")
+    expect(page.get_by_role("status")).to_contain_text("Undone: Mail stored “=1+1”.")
     assert current(db) == sorted(["Mine", *texts[1:-2]])
 
 
@@ -170,3 +175,17 @@ def test_a_conversation_is_undone_and_brought_back(db, window, axe) -> None:
     expect(page.get_by_text("removed", exact=True)).to_have_count(0)
     page.get_by_label("Go to").fill("2024-03-05")
     expect(page.locator("article")).to_have_count(1)
+
+
+def test_the_log_names_a_setting_and_its_switch_ends_the_undo_stack(db, window) -> None:
+    db.memory.set_policy(models=True)
+    db.memory.set_retention(30)
+    page = window("log")
+    entries, status = page.locator(".entry"), page.get_by_role("status")
+    expect(entries).to_contain_text(["changed the rules of retention", "changed what needs approval"])
+    page.get_by_role("button", name="Turn off the query log").dblclick(delay=100)
+    expect(status).to_contain_text("Turned off the query log.")
+    settle(page)
+    expect(entries).to_have_count(3)
+    page.keyboard.press("z")
+    expect(status).to_contain_text("The last change cannot be undone. It was: Turned off the query log.")

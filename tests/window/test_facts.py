@@ -3,6 +3,7 @@
 from playwright.sync_api import expect
 
 from tests.memory.operations.moves import lives
+from tests.window.browser import settle
 
 
 def test_facts_are_listed_by_time(db, window, axe) -> None:
@@ -38,10 +39,29 @@ def test_a_merge_is_split_and_a_span_is_undone(db, window, axe) -> None:
     page.get_by_role("button", name="Undo a span").click()
     page.get_by_label("From").fill("2020-01-01T00:00")
     page.get_by_label("Until").fill("2020-01-02T00:00")
+    settle(page)
     page.locator("form").get_by_role("button", name="Undo").click()
     expect(page.get_by_role("alert")).to_contain_text("There is no change left")
     axe(page)
     page.get_by_label("Until").fill("")
+    settle(page)
     page.locator("form").get_by_role("button", name="Undo").click()
     expect(page.locator(".entry").first).to_contain_text("You undid")
+    expect(page.get_by_role("status")).to_contain_text("Undid 4 changes to 2 memories.")
     assert db.memory.recent() == []
+
+
+def test_a_part_of_a_name_finds_its_facts(db, window) -> None:
+    for name in ("Zoë Lund", "Zoë", "Bo Berg"):
+        lives(db, "Rome", subject=name, content=f"{name} lives in Rome")
+    page = window("facts")
+    names = page.locator(".fact p.said > a")
+    for search, found in (("Lund", ["Zoë Lund"]), ("berg", ["Bo Berg"]), ("Zoe Lund", ["Zoë Lund"])):
+        page.get_by_label("About").fill(search)
+        page.keyboard.press("Enter")
+        expect(names).to_have_text(found)
+    page.get_by_label("About").fill("Zoë")
+    page.keyboard.press("Enter")
+    expect(names).to_have_text(["Zoë", "Zoë Lund"])
+    names.first.click()
+    expect(names).to_have_text(["Zoë"])

@@ -57,6 +57,7 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         expect(page.locator(".reworded .said")).to_have_text([FERRY, FERRY.replace("21:40", "20:10")])
         axe(page)
         page.get_by_role("button", name="It is still valid").click()
+        expect(page.get_by_role("status")).to_contain_text("” as still valid.")
         expect(page.get_by_role("heading", name="No decision is stale")).to_be_visible()
         page.get_by_role("button", name="Undo Z").click()
         page.get_by_role("link", name="See why").click()

@@ -3,10 +3,9 @@
   import Loading from '../../lib/Loading.svelte';
   import { call, type Failure } from '../../lib/api';
   import { who } from '../../lib/captions';
-  import { say } from '../../lib/changes.svelte';
+  import { endUndoStack, say, write } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
-  import { live } from '../../lib/live.svelte';
   import { load } from '../../lib/load.svelte';
   import Pages from '../../lib/Pages.svelte';
   import Query from '../../lib/Query.svelte';
@@ -36,10 +35,14 @@
     saving = false;
   }
 
-  async function record(enabled: boolean) {
-    await call('recordQuestions', { enabled }).catch((failure: Failure) => say(failure.message));
-    live.edits++;
-  }
+  /** Undo does not cover this setting, so it ends the stack. */
+  const record = (enabled: boolean) =>
+    write(async () => {
+      const answer = await call('recordQuestions', { enabled });
+      const summary = `Turned ${answer.recording ? 'on' : 'off'} the query log.`;
+      endUndoStack(summary);
+      say(`${summary} Undo cannot take that back, but the same button does.`);
+    });
 
   keys('Log', () => stepping('main .entry'));
 </script>

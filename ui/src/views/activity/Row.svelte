@@ -8,7 +8,7 @@
   import Stored from '../../lib/Stored.svelte';
   import { clock, exact, figure, isWithheld } from '../../lib/words';
   import Mentions from './Mentions.svelte';
-  import { verb, type Entry, type Mentioned } from './trail';
+  import { describe, describeUndone, settingOf, verb, type Entry, type Mentioned } from './trail';
 
   const SHOWN = 3;
   /** `isByClient` says that the list holds all entries of one client, so that it shows what "up to here" undoes. */
@@ -23,11 +23,13 @@
   const isSearch = $derived(isQuestion && entry.reply === undefined && entry.operation !== 'statistics');
   /** A hook's inputs tell programs the session and the turn, and tell a person nothing. */
   const isByHook = $derived(entry.operation === 'briefing' || entry.operation === 'remind');
-  const inputs = $derived(isByHook ? [] : Object.entries(entry.inputs ?? {}).map(([name, it]) => `${name}: ${it}`));
+  /** Nor does an id. The memory that it stands for is in the answer. */
+  const named = $derived(Object.entries(entry.inputs ?? {}).filter(([name]) => name !== 'id' && name !== 'ids'));
+  const inputs = $derived(isByHook ? [] : named.map(([name, it]) => `${name}: ${it}`));
   const isByRetention = $derived(entry.effects?.includes('aged'));
   const texts = (list: Mentioned[]) => JSON.stringify(list.map(({ id, content }) => [id, content]));
 
-  const undoSince = () => change('undoSince', { number: entry.transaction }, 'Undid that change and the later ones.');
+  const undoSince = () => change('undoSince', { number: entry.transaction }, describeUndone);
 </script>
 
 <li class="entry" tabindex="-1">
@@ -35,6 +37,7 @@
   <b title={entry.client}>{who(entry.client)}</b>
   <span class="none" title={entry.operation}>{verb(entry)}</span>
   <div class="what">
+    {#if settingOf(entry)}<p>{settingOf(entry)}</p>{/if}
     {#if entry.question}<span class="question"><Stored text="“{entry.question}”" limit={300} /></span>{/if}
     {#if inputs.length}<small><bdi>{inputs.join(', ')}</bdi></small>{/if}
     {#if memories.length}
@@ -76,7 +79,7 @@
     {:else if entry.undone}
       <span class="tag">undone</span>
     {:else if !isQuestion && !isByRetention && entry.total}
-      <button class="quiet" onclick={() => undo({ summary: 'That change.', transaction: entry.transaction })}>
+      <button class="quiet" onclick={() => undo({ summary: describe(entry), transaction: entry.transaction })}>
         <Icon name="undo" /> Undo
       </button>
       {#if isByClient}<button class="quiet" onclick={undoSince}>Undo all down to here</button>{/if}

@@ -1,6 +1,6 @@
 <!-- @component The sessions of assistants, each with how much it was given, beside the open one. -->
 <script lang="ts">
-  import { health } from '../../lib/health.svelte';
+  import { health, readHealth } from '../../lib/health.svelte';
   import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -15,6 +15,7 @@
   const LISTED_MAX = 1000;
   let limit = $state(PAGE);
   const listed = load(() => call('activity', { by_session: true, limit }), 'activity');
+  load(readHealth, 'activity'); // for the time of the last capture
   const sessions = $derived(listed.value?.sessions ?? []);
   /** The latest session stays open when a newer one begins, so that nothing moves under a correction. */
   let latest = $state<number>();

@@ -4,6 +4,7 @@
   import { who } from '../../lib/captions';
   import { change } from '../../lib/changes.svelte';
   import { instant } from '../../lib/words';
+  import { describeUndone } from './trail';
 
   let { client }: { client?: string } = $props();
   let since = $state('');
@@ -14,7 +15,7 @@
     event.preventDefault();
     refusal = undefined;
     const inputs = { since: instant(since), until: instant(until), client, reason: 'Decided in the web UI' };
-    change('undoSpan', inputs, 'Undid the changes of that span.', (failure) => (refusal = failure.problem));
+    change('undoSpan', inputs, describeUndone, (failure) => (refusal = failure.problem));
   }
 </script>
 
@@ -25,5 +26,5 @@
     <label>Until, or now <input type="datetime-local" min={since} bind:value={until} /></label>
     <button class="main">Undo</button>
   </div>
-  {#if refusal}<p class="error" role="alert">Nothing was undone. {refusal.detail} {refusal.hint}</p>{/if}
+  {#if refusal}<p class="error" role="alert">Nothing was undone. {refusal.detail}</p>{/if}
 </form>

@@ -1,7 +1,10 @@
 // The audit trail: reading it, wording it and saving it.
 
 import { call, type Answer, type Item } from '../../lib/api';
+import { who } from '../../lib/captions';
 import { saveFile } from '../../lib/files';
+import { count, quote } from '../../lib/words';
+import { withoutHeading } from '../memories/memory';
 
 type Logged = Item<Answer<'activity'>['entries']>;
 type Question = NonNullable<Logged['question']>;
@@ -78,6 +81,34 @@ export function verb({ kind, operation, effects = [], total }: Entry): string {
   if (kind === 'stored' && total > 1) return kind;
   return BY_OPERATION.get(operation) ?? BY_EFFECT.find(([effect]) => effects.includes(effect))?.[1] ?? kind;
 }
+
+/** The setting that an operation changes. Such an entry may have no memory to show. */
+const SETTINGS = new Map(
+  Object.entries({
+    setPolicy: 'what needs approval',
+    setRetention: 'the rules of retention',
+    recordQuestions: 'the query log',
+    model: 'the choice of language model',
+    reembed: 'the embeddings of memories',
+    declare: 'whether a kind of fact has one value at a time',
+    followRepository: 'which project a repository belongs to',
+  }),
+);
+
+export const settingOf = ({ operation }: Entry) => SETTINGS.get(operation);
+
+/** A change in one sentence, by which Undo names it. */
+export function describe(entry: Entry): string {
+  const [first] = entry.memories ?? [];
+  const others = entry.total > 1 ? ` and ${count(entry.total - 1, 'other memory', 'other memories')}` : '';
+  const memories = first?.content ? quote(withoutHeading(first)) + others : count(entry.total, 'memory', 'memories');
+  const deed = entry.operation.startsWith('undo') ? 'undid a change to' : verb(entry);
+  return `${who(entry.client)} ${deed} ${settingOf(entry) ?? memories}.`;
+}
+
+/** What undoing several changes at once did. */
+export const describeUndone = ({ undone = [], ids = [] }: Answer<'undoSince' | 'undoSpan'>) =>
+  `Undid ${count(undone.length, 'change')}${ids.length ? ` to ${count(ids.length, 'memory', 'memories')}` : ''}.`;
 
 const COLUMNS = 'at client kind operation number question inputs reply transaction reason effects undone total';
 

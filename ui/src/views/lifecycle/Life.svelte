@@ -1,19 +1,23 @@
 <!-- @component How long one memory lasts: its strength, expiry and hold. Unless it `isOpen`, it shows only if one is set. -->
 <script lang="ts">
-  import { call, type Operation } from '../../lib/api';
+  import { call } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
-  import { exact, instant } from '../../lib/words';
+  import { date, exact, instant } from '../../lib/words';
 
   let { id, isCurrent, isOpen }: { id: string; isCurrent: boolean; isOpen: boolean } = $props();
   const life = load(() => call('lifecycle', { id }));
   let day = $state('');
 
-  const apply = (operation: Operation, inputs: object, summary: string) =>
-    change(operation, { ids: [id], reason: 'Decided in the web UI', ...inputs }, summary);
+  /** `done` is said if the operation has changed the memory. Another client may have done the same already. */
+  const apply = (operation: 'expire' | 'hold', inputs: object, done: string) =>
+    change(operation, { ids: [id], reason: 'Decided in the web UI', ...inputs }, ({ ids }) =>
+      ids?.length ? done : 'Nothing changed: it was so already.',
+    );
+
   async function expire(event: SubmitEvent) {
     event.preventDefault();
-    if (await apply('expire', { at: instant(`${day}T00:00`) }, 'Expiry set.')) day = '';
+    if (await apply('expire', { at: instant(day) }, `Set the expiry to the start of ${date(day)}.`)) day = '';
   }
 </script>
 
@@ -34,10 +38,12 @@
       <input type="date" aria-label="Day of expiry" required bind:value={day} />
       <button>Set expiry</button>
       {#if expires}
-        <button type="button" onclick={() => apply('expire', { never: true }, 'Expiry removed.')}>Never expire</button>
+        <button type="button" onclick={() => apply('expire', { never: true }, 'Removed the expiry.')}>
+          Never expire
+        </button>
       {/if}
     {/if}
-    <button type="button" onclick={() => apply('hold', { held: !held }, held ? 'Released.' : 'Put on hold.')}>
+    <button type="button" onclick={() => apply('hold', { held: !held }, held ? 'Released the hold.' : 'Put on hold.')}>
       {held ? 'Release the hold' : 'Put on hold'}
     </button>
   </form>

@@ -20,7 +20,7 @@
   {#if own.stale && isCurrent}
     <p class="note waiting">
       Its evidence has changed, so this may be out of date.
-      <button class="link" onclick={() => markChecked(id)}><b>Confirm that it is still valid</b></button>
+      <button class="link" onclick={() => markChecked(own)}><b>Confirm that it is still valid</b></button>
     </p>
   {/if}
   <Evidence memory={own} />

@@ -31,7 +31,7 @@
         <Causes {id} {space} causes={because} />
         <p>
           <a class="button" href={address('memories', id)}>See why</a>
-          <button onclick={() => markChecked(id)}>It is still valid</button>
+          <button onclick={() => markChecked({ id, content })}>It is still valid</button>
           <button onclick={() => askToRemove([{ id, content }])}>Remove</button>
         </p>
       </article>

@@ -2,6 +2,7 @@
 
 import type { Answer, Item } from '../../lib/api';
 import { change } from '../../lib/changes.svelte';
+import { quote } from '../../lib/words';
 
 type Source = Item<Answer<'why'>['memories']>;
 /** A memory in any of these answers. Those of `why` have the most fields. */
@@ -15,5 +16,7 @@ export const PROBLEMS: Record<string, string> = {
   hidden: 'Not to be kept',
 };
 
-export const markChecked = (id: string) =>
-  change('markChecked', { ids: [id], reason: 'It is still valid' }, 'Marked as checked.');
+export const markChecked = ({ id, content }: Pick<Linked, 'id' | 'content'>) =>
+  change('markChecked', { ids: [id], reason: 'It is still valid' }, ({ ids }) =>
+    ids?.length ? `Marked ${quote(content)} as still valid.` : `Nothing changed: ${quote(content)} is not stale.`,
+  );
