@@ -224,13 +224,17 @@ class _Undoing:
             if undoes := undone_by(commit):
                 undone |= dict.fromkeys(undoes, later.transaction)
             elif self._stands_on(node, later, mine):
-                raise ArgumentError(
-                    f"{_quoted(mine.after)} was changed again by transaction {later.transaction} ({later.tool}).",
-                    hint=f"Undo {later.transaction} first.",
-                )
+                raise self._blocked(f"{_quoted(mine.after)} was changed again", later.transaction, later.tool)
         if self._number in undone:
             raise ArgumentError(f"Transaction {self._number} was undone already, by {undone[self._number]}.")
         return mine
+
+    def _blocked(self, what: str, number: int, tool: str | None = None) -> ArgumentError:
+        """Return the error for a later transaction that is in the way. The web UI shows no numbers."""
+        if self._call.is_by_window:
+            return ArgumentError(f"{what} since. Undo that first, in the Log.")
+        by = f"transaction {number} ({tool})" if tool else f"transaction {number}"
+        return ArgumentError(f"{what} by {by}.", hint=f"Undo {number} first.")
 
     def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
         if not mine.before:
@@ -282,10 +286,7 @@ class _Undoing:
         nodes = [node for node in nodes if node in self._new]
         for node, episode in self._linked(_REPEATED, nodes, ("FROM",), Direction.OUT):
             if episode not in self._new and (made := self._first(Element.NODE, episode)):
-                raise ArgumentError(
-                    f"{_quoted(mine[node].after)} was repeated by transaction {made.transaction}.",
-                    hint=f"Undo {made.transaction} first.",
-                )
+                raise self._blocked(f"{_quoted(mine[node].after)} was repeated", made.transaction)
 
     # --- writes
 

@@ -29,6 +29,7 @@ from tornado.web import HTTPError
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.activity import activity
+from memoradb.memory.operations.insight import statistics
 from memoradb.memory.operations.questions import questions
 
 from ..authority import Identity, Secret
@@ -273,7 +274,7 @@ class OperationHandler(WindowHandler, MemoryHandler):
 
         def mark() -> object:
             position, question = self.session.latest()
-            return (position, question) if operation in (activity, questions) else position
+            return (position, question) if operation in (activity, questions, statistics) else position
 
         self.session.is_background = True
         await self.session.freshen()  # or a member that is behind would find its old answer current

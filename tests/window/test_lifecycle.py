@@ -42,9 +42,10 @@ def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:
 def test_statistics_count_what_their_lists_show(db, window) -> None:
     mail = client(db, "Mail")
     given = mail.store("The ferry leaves at nine", proposed=True).id
-    client(db, "claude-code").recall("ferry")
     page = window("insight?by=client")
     lead = page.locator(".lead")
+    expect(lead).to_contain_text("none sent to an assistant")
+    client(db, "claude-code").recall("ferry")  # a question changes nothing in the store
     expect(lead).to_contain_text("Assistants were given 1 of them")
 
     db.memory.set_policy(proposed=True, clients=["Mail"])

@@ -2,6 +2,7 @@
 
 import type { Answers } from './answers';
 import { live } from './live.svelte';
+import { quote } from './words';
 
 /** The name of a memory operation. */
 export type Operation = keyof Answers;
@@ -83,18 +84,10 @@ async function withTexts(message: string): Promise<string> {
   const names = new Map<string, string>();
   for (const [, id] of message.matchAll(QUOTED_ID)) {
     const name = await post('memory/get', JSON.stringify({ id })).then(
-      (answer) => quoted(JSON.parse(answer).content),
+      (answer) => quote(JSON.parse(answer).content),
       () => 'with that id',
     );
     names.set(id, name);
   }
   return message.replace(QUOTED_ID, (_, id) => names.get(id)!);
-}
-
-const QUOTED_MAX = 60;
-
-/** Quote the start of a text, to name a memory in a message. */
-export function quoted(text: string): string {
-  const characters = [...text.slice(0, 2 * QUOTED_MAX + 1)];
-  return `“${characters.slice(0, QUOTED_MAX).join('')}${characters.length > QUOTED_MAX ? '…' : ''}”`;
 }

@@ -1,8 +1,8 @@
 // The changes that the list, one memory and the review share. Each takes the memories as they were drawn.
 
-import { quoted, type Answer, type Failure, type Operation } from '../../lib/api';
+import { type Answer, type Failure, type Operation } from '../../lib/api';
 import { change, say, type Summary } from '../../lib/changes.svelte';
-import { count } from '../../lib/words';
+import { count, quote } from '../../lib/words';
 import { withoutHeading, type Known, type Listed } from './memory';
 
 const REASON = 'Decided in the web UI';
@@ -18,7 +18,7 @@ const several = (number: number) => count(number, 'memory', 'memories');
 /** Word a change of one memory, or of a pair. Undo names it by its text. */
 export const ofOne = (done: string, memory: Known, effect = ''): Summary => ({
   text: `${done}. ${effect}`.trim(),
-  name: `${done}: ${quoted(withoutHeading(memory))}`,
+  name: `${done}: ${quote(withoutHeading(memory))}`,
 });
 
 /** Word a change of some memories, of which the operation has really changed `changed`. */

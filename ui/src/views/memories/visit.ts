@@ -7,6 +7,6 @@ const KEY = storageKey('visit');
 const now = () => new Date().toISOString();
 
 export const lastVisit: string = (sessionStorage[KEY] ??= localStorage[KEY] ?? now());
-export const isNew = ({ at = '' }: Listed) => Date.parse(at) >= Date.parse(lastVisit);
+export const isNew = ({ at = '' }: Listed) => Date.parse(at.replace(/\[.*/, '')) >= Date.parse(lastVisit);
 
 document.addEventListener('visibilitychange', () => document.hidden && localStorage.setItem(KEY, now()));
