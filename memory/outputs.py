@@ -228,3 +228,4 @@ class RemovedSource(Written):
     kept: Annotated[int, "Number that stay because they were corrected, locked or put on hold."] = 0
     shared: Annotated[int, "Number that stay because another source has them too."] = 0
     resting: Annotated[int, "Number of other memories that rest on the removed ones. They stay."] = 0
+    ids: Annotated[list[str] | None, "Ids of the memories that would be removed; only in a dry run."] = None

@@ -19,6 +19,7 @@ from ..model.changing import Edit
 from ..model.conversation import session_in
 from ..operation import Range, Skip, Written, operation
 from ..operation_result import OperationResult
+from ..schema import CAPTURED
 from .questions import Mentioned, mentioned
 
 _LATEST: Final = DateTime(3_000_000, 0, 0)
@@ -44,6 +45,18 @@ RETURN session, m.id ORDER BY m.at, id(m)"""
 _OUTSIDE: Final = f"""\
 MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
 RETURN null, m.id"""
+_IS_PRESENT: Final = "m.status <> 'retracted' AND NOT (m.status = 'archived' AND m.removed IS NOT NULL)"
+"""One that was removed with its source is left alone, so that it returns with the next import."""
+_IS_CORRECTED: Final = f"""\
+m.revision IS NOT NULL AND (m.sources IS NOT NULL OR s.id STARTS WITH '{CAPTURED}:' OR m.source = 'human_curation')"""
+"""A corrected message, or a text that a person has corrected. A model's edit of its own memory protects nothing."""
+_STAYS: Final = f"""\
+coalesce(m.locked OR m.held OR ({_IS_CORRECTED}) OR EXISTS {{ (m)-[:FROM]->(e:Episode) WHERE e.session <> s.id }},
+  false)"""
+_UNDOABLE: Final = f"""\
+UNWIND $sessions AS session MATCH (s) WHERE id(s) = session
+  AND EXISTS {{ (s)<-[:IN_SESSION]-(m:Memory) WHERE {_IS_PRESENT} AND NOT {_STAYS} }}
+RETURN session"""
 _WEEK_ENDS: Final = """\
 UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago * $step}) AS day
 RETURN toString(day), datetime({date: day + duration('P1D'), timezone: $zone})"""
@@ -66,6 +79,7 @@ class Conversation(OperationResult, Struct):
     total: Annotated[int, "Number of its memories, including those no longer current."]
     memories: Annotated[list[Mentioned], "Its first memories."]
     key_sentence: Annotated[str | None, "For a part of an imported chat: a sentence that sets it apart."] = None
+    is_undoable: Annotated[bool, "Whether `undo_session` would remove any of the session's memories."] = False
 
 
 class Timeline(OperationResult, Struct):
@@ -109,6 +123,9 @@ def timeline(
         skip = 0
     for conversation, sentence in zip(found, titles_of_parts(call, nodes), strict=True):
         conversation.key_sentence = sentence
+    undoable = {node for (node,) in call.rows(_UNDOABLE, sessions=nodes)}
+    for conversation, node in zip(found, nodes, strict=True):
+        conversation.is_undoable = node in undoable
     oldest: list[Any] = call.rows(_AGE_DAYS, end=bound(_LATEST))
     age = min(_AGE_DAYS_MAX, oldest[0][0]) if oldest else 0
     periods = _weeks(call, zone, (age + 1) // 364 + 1) if age >= 364 else {}
@@ -127,9 +144,8 @@ def _weeks(call: Call, zone: str, step: int = 1) -> dict[str, int]:
 
 _IN_SPACE: Final = "($space IS NULL OR coalesce(m.space, '') = $space)"
 _STORED: Final = f"""\
-MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted' AND {_IN_SPACE}
-RETURN m.id, m.locked OR m.held OR EXISTS {{ (m)-[:FROM]->(e:Episode) WHERE e.session <> $session }}
-ORDER BY m.id DESC"""
+MATCH (s:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) WHERE {_IS_PRESENT} AND {_IN_SPACE}
+RETURN m.id, {_STAYS} ORDER BY m.id DESC"""
 _DISTILLED: Final = """\
 UNWIND $ids AS id MATCH (:Memory {id: id})<-[:BASED_ON]-(m:Memory)
 WHERE m.distilled IS NOT NULL AND m.status <> 'retracted'
@@ -149,7 +165,7 @@ class UndoneSession(Written):
 
     retracted: Annotated[list[str], "Ids of the session's memories that were retracted."]
     restored: Annotated[list[str], "Ids of the memories that are current again."]
-    kept: Annotated[list[str], "Ids of those that stay, being locked, held or repeated by another session."]
+    kept: Annotated[list[str], "Ids of those that stay, being corrected, locked, held or repeated by another session."]
     note: Annotated[str | None, "The memories that are now stale."] = None
 
 
@@ -179,6 +195,6 @@ def undo_session(
         edit.set({node: _REOPENED for node, _ in reopened}, overrides_lock=not call.is_by_model, keeps_version=True)
     restored += [id for _, id in reopened] + edit.restored
     if not call.rows(_UNREPEAT, session=session, space=space) and not retracted:
-        hint = "Memories stay if they are locked or held, or another session repeated them." if stored else None
-        raise ArgumentError(f"Session `{session}` has nothing left to undo.", hint=hint)
+        hint = "Memories stay if they are corrected, locked or held, or another session repeated them."
+        raise ArgumentError(f"Session `{session}` has nothing left to undo.", hint=hint if stored else None)
     return UndoneSession(retracted, sorted({*restored} - {*retracted}), [id for id, stays in stored if stays])

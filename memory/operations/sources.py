@@ -31,18 +31,31 @@ def sources(
 
 
 @operation()
-def read_source(call: Call, id: SourceId, *, limit: Limit = PAGE_ITEMS, skip: Skip = 0) -> list[SourceItem]:
+def read_source(
+    call: Call,
+    id: SourceId,
+    *,
+    search: Annotated[str | None, "Only those with these words."] = None,
+    ids: Annotated[list[str] | None, "Only those with these ids."] = None,
+    limit: Limit = PAGE_ITEMS,
+    skip: Skip = 0,
+) -> list[SourceItem]:
     """List the memories of a source, in the order in which it has them."""
     from ..transfer.sources import items_of
 
-    return items_of(call, id, skip, limit)
+    return items_of(call, id, skip, limit, search=search, ids=ids)
 
 
 @operation(writes=True, rearranges=True)
 def remove_source(
-    call: Call, id: SourceId, *, reason: Reason = None, dry_run: Annotated[bool, "Only count what would go."] = False
+    call: Call,
+    id: SourceId,
+    *,
+    reason: Reason = None,
+    dry_run: Annotated[bool, "Only count what would go."] = False,
+    expected: Annotated[list[str] | None, "The `ids` of a dry run. If any other would go, nothing is removed."] = None,
 ) -> RemovedSource:
     """Remove the memories of a source. They keep their history, and return if it is imported again."""
     from ..transfer.sources import remove
 
-    return remove(call, id, dry_run)
+    return remove(call, id, dry_run, expected)

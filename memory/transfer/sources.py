@@ -64,7 +64,7 @@ _ITEMS: Final = f"""\
   .source}}
 ORDER BY m.position, m.id SKIP $skip LIMIT $limit"""
 _STATES: Final = f"""\
-{_EACH} RETURN m {{node: node, .key, .space, .at, .sources, .status, .valid_to, .own_valid_to, .ended_by,
+{_EACH} RETURN m {{node: node, .id, .key, .space, .at, .sources, .status, .valid_to, .own_valid_to, .ended_by,
   .source_id, .lines, .{EDITED_TO}, is_untouched: {IS_UNTOUCHED}}}"""
 _RESTING: Final = f"""\
 {_EACH} MATCH (m)<-[:{"|".join(RESTS_ON)}]-(other:Memory) WHERE other.status IN {list(CURRENT)}
@@ -73,6 +73,7 @@ _TIMES: Final = f"{_EACH} RETURN node, m.at"
 _MATCHING: Final = (
     f"MATCH (m:Memory) SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) RETURN collect(id(m))"
 )
+_WITH_IDS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id(m)"
 _COUNT_REMOVAL: Final = f"MATCH (s:{LABEL} {{id: $id}}) SET s.removals = coalesce(s.removals, 0) + 1"
 _FILE_PER_CHAT: Final = ("whatsapp", "messages")
 """The formats whose sessions name their file after the first slash."""
@@ -283,10 +284,8 @@ def _add_titles(call: Call, sources: list[_Source]) -> None:
 
 def _matching(call: Call, sources: list[_Source], search: str) -> list[_Source]:
     """Return those whose title has all the words, and then those with a memory that has them."""
-    words, hits = search.casefold().split(), set[int]()
-    if searches := searches_for(call, search):
-        rows: list[Any] = call.rows(_MATCHING, search=searches[0])
-        hits.update(rows[0][0])
+    words = search.casefold().split()
+    hits = _nodes_matching(call, search)
     by_title: list[_Source] = []
     by_text: list[_Source] = []
     for source in sources:
@@ -297,10 +296,28 @@ def _matching(call: Call, sources: list[_Source], search: str) -> list[_Source]:
     return by_title + by_text
 
 
-def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
+def _nodes_matching(call: Call, search: str) -> set[int]:
+    """Return the node ids of the memories that have all the words."""
+    searches = searches_for(call, search)
+    if not searches:
+        return set()
+    rows: list[Any] = call.rows(_MATCHING, search=searches[0])
+    return set(rows[0][0])
+
+
+def items_of(
+    call: Call, id: str, skip: int, limit: int, *, search: str | None = None, ids: list[str] | None = None
+) -> list[SourceItem]:
     """Return a page of a source's memories, session by session."""
+    filters: list[set[Any]] = []
+    if search and search.strip():
+        filters.append(_nodes_matching(call, search))
+    if ids is not None:
+        filters.append({node for (node,) in call.rows(_WITH_IDS, ids=ids)})
     items: list[SourceItem] = []
     for session, nodes in _find(call, id).sessions.items():
+        for chosen in filters:
+            nodes = [node for node in nodes if node in chosen]
         wanted = limit - len(items)
         rows: list[Any] = (
             call.rows(_ITEMS, nodes=nodes, skip=skip, limit=wanted) if wanted and skip < len(nodes) else []
@@ -316,11 +333,11 @@ def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
     return items
 
 
-def remove(call: Call, wanted: str, is_dry_run: bool) -> RemovedSource:
+def remove(call: Call, wanted: str, is_dry_run: bool, expected: Sequence[str] | None) -> RemovedSource:
     """Take back the memories that only this source has, and that nobody has touched."""
     source = _find(call.guarded, wanted)
     result = RemovedSource(source.shown.name)
-    going: list[int] = []
+    going: dict[int, str] = {}  # ids by node
     with Edit(call) as edit:
         for page in states(call, sorted(set[int]().union(*source.sessions.values()))):
             changes: dict[int, dict[str, Any]] = {}
@@ -333,11 +350,15 @@ def remove(call: Call, wanted: str, is_dry_run: bool) -> RemovedSource:
                     result.kept += bool(values)
                 elif values:
                     changes[memory["node"]] = values
-                    going.append(memory["node"])
+                    going[memory["node"]] = memory["id"]
             if not is_dry_run:  # a locked memory only loses its entry
                 edit.set(changes, overrides_lock=True, keeps_version=True)
+    if expected is not None and not set(expected).issuperset(going.values()):  # the error rolls the edit back
+        raise ArgumentError("The source has gained memories since they were listed, so nothing was removed.")
     result.removed = len(going)
-    result.resting = len({node for (node,) in call.guarded.rows(_RESTING, nodes=going)}.difference(going))
+    if is_dry_run:
+        result.ids = list(going.values())
+    result.resting = len({node for (node,) in call.guarded.rows(_RESTING, nodes=list(going))}.difference(going))
     if not is_dry_run and not source.is_document and (result.removed or result.shared):
         call.rows(_COUNT_REMOVAL, id=source.shown.id)
     return result

@@ -418,3 +418,25 @@ def test_an_export_is_a_source_and_its_differences_are_counted(db, store, tmp_pa
     assert not transfer().warnings
     other.memory.pin(id)
     assert [remark.count for what, remark in transfer().warnings.items() if "differ" in what] == [1]
+
+
+def test_undoing_a_conversation_spares_corrections_and_what_went_with_its_source(db, files):
+    read(db, files / "chat.txt", dates="day-first")
+    first, *others = db.memory.read_source("chat.txt")
+    db.memory.update(first.id, content="The ferry is ready")
+    removed = db.memory.remove_source("chat.txt").removed
+    assert not any(conversation.is_undoable for conversation in db.memory.timeline().conversations)
+    with pytest.raises(ArgumentError, match="nothing left to undo"):
+        db.memory.undo_session(first.session)
+    assert read(db, files / "chat.txt", dates="day-first").memories["added"] == removed == len(others)
+    assert any(conversation.is_undoable for conversation in db.memory.timeline().conversations)
+    assert db.memory.undo_session(first.session).kept == [first.id]
+
+
+def test_a_removal_takes_no_more_than_its_dry_run_has_listed(db, files):
+    read(db, files / "chat.txt", dates="day-first")
+    listed = db.memory.remove_source("chat.txt", dry_run=True).ids
+    assert [item.id for item in db.memory.read_source("chat.txt", ids=listed[1:])] == listed[1:]
+    with pytest.raises(ArgumentError, match="nothing was removed"):
+        db.memory.remove_source("chat.txt", expected=listed[1:])
+    assert db.memory.remove_source("chat.txt", expected=listed).removed == len(listed) == 4

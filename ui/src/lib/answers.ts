@@ -754,6 +754,7 @@ export interface Answers {
     kept: number;
     shared: number;
     resting: number;
+    ids?: string[];
   };
   renameProject: {
     transaction?: number;
@@ -1012,6 +1013,7 @@ export interface Answers {
         heading?: string;
       }[];
       key_sentence?: string;
+      is_undoable: boolean;
     }[];
     weeks?: Record<string, any>;
     memql: string;

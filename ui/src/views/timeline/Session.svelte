@@ -36,7 +36,7 @@
     const parts = [
       `Removed ${count(retracted.length, 'memory', 'memories')}.`,
       restored && `Revived ${figure(restored.length)}.`,
-      kept && `Kept ${figure(kept.length)}: locked, or also said elsewhere.`,
+      kept && `Kept ${figure(kept.length)}: corrected, locked, on hold, or also said elsewhere.`,
     ];
     return parts.filter(Boolean).join(' ');
   }
@@ -53,6 +53,8 @@
     </h3>
     {#if session !== undefined}
       <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
+    {/if}
+    {#if conversation.is_undoable}
       <button class="quiet" title="Undo all that it stored, on any day" onclick={undoSession}>
         <Icon name="undo" /> Undo conversation
       </button>
