@@ -6,6 +6,8 @@ In a fleet, what needs more of the database than statements is a function marked
 from __future__ import annotations
 
 import asyncio
+import copy
+import secrets
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -15,7 +17,7 @@ from msgspec import structs
 
 from memoradb.core import sections
 from memoradb.core.caller import Action, Caller, Need, authorize
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import MemoraDBError, TransactionClosed
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
@@ -199,6 +201,25 @@ class Access(HasMemory):
 
     def __init__(self, session: Session, task: Task) -> None:
         self.session, self._task, self._loop = session, task, asyncio.get_running_loop()
+        self._transaction: str | None = None
+
+    def begin(self) -> Access:
+        """Return a copy whose statements run in a new transaction, which ``rollback`` ends."""
+        inside = copy.copy(self)
+        inside._memory = None  # it would run its operations outside
+        inside._transaction = secrets.token_urlsafe(18)
+        begin = self.session.begin(Request(transaction=inside._transaction))
+        asyncio.run_coroutine_threadsafe(begin, self._loop).result()
+        return inside
+
+    def rollback(self) -> None:
+        """Roll back the transaction of ``begin``, unless it has ended already."""
+
+        async def roll_back() -> None:
+            with suppress(TransactionClosed):
+                self.session.rollback(self._transaction)
+
+        asyncio.run_coroutine_threadsafe(roll_back(), self._loop).result()
 
     def execute(self, query: str, parameters: Mapping[str, Any] | None = None, *, has_key: bool = False) -> Result:
         """Run one statement. ``has_key`` marks the one write to which the request's idempotency key belongs."""
@@ -217,7 +238,7 @@ class Access(HasMemory):
         # The step has its own share of the workers, because this thread waits for it.
         task = session.task(self._task.left_ms)
         task.client = (task.client, "step")
-        request = Request(query, parameters, options=given if has_key else options)
+        request = Request(query, parameters, self._transaction, options=given if has_key else options)
 
         async def run() -> Result:
             result = await session._run(session._admitted(request, continues=True), Result, task, caller)

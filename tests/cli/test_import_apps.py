@@ -26,8 +26,14 @@ def test_an_export_is_stored_as_its_dry_run_shows_and_only_once(db, name):
 def test_a_dry_run_names_the_month_masks_secrets_and_makes_no_store():
     chat = write("a.txt", "02/11/2020, 10:00 - Bo: password: hunter2X9\n" * 100)
     shown = bring(chat, "--dry-run", "--dates", "day-first", to=("--data", "new"))
-    assert "100 found" in shown and "2 November 2020 10:00, Bo" in shown and "hunter" not in shown
+    assert "100 added" in shown and "2 November 2020 10:00, Bo" in shown and "hunter" not in shown
     assert not Path("new").exists()
+
+
+def test_a_dry_run_says_what_would_end(db):
+    bring(write("a.md", "Oak floats.\n\nThe shed is red."))
+    assert "0 added, 1 already there, 1 ended" in bring(write("a.md", "Oak floats."), "--dry-run")
+    assert len(current(db)) == 2
 
 
 @pytest.mark.parametrize(

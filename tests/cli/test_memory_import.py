@@ -84,7 +84,8 @@ def test_a_continued_conversation_continues_its_session(db):
 
 def test_abandoned_branches_are_counted_and_come_on_request(db):
     shown = bring(write("c.json", [CHATGPT]))
-    assert "--branches imports them (1)" in shown and "attached files (1)" in shown and "tool calls (1)" in shown
+    assert "branches (1)\n    --branches imports them" in shown
+    assert "attached files (1)" in shown and "tool calls (1)" in shown
     assert "1 added" in bring("c.json", "--branches")
     assert "In Denmark" in current(db)
 
@@ -272,7 +273,8 @@ def test_the_export_of_a_space_names_only_the_predicates_that_it_uses(db):
 
 
 def test_secrets_are_masked_and_counted_unless_they_are_kept_and_an_export_keeps_them(db):
-    assert "--keep-secrets (1)\n    a.md" in bring(write("a.md", "The password is hunter2"))
+    shown = bring(write("a.md", "The password is hunter2"))
+    assert "[secret] (1)\n    a.md\n    If they are none, import with --keep-secrets" in shown
     assert "0 added" in bring("a.md")
     bring(write("b.md", "The password is hunter3"), "--keep-secrets")
     assert memoradb("memory", "export", "all.jsonl", "--data", "data").exit_code == 0

@@ -158,7 +158,8 @@ def test_a_bot_is_a_speaker_and_a_name_that_nobody_has_is_reported(db):
         {"type": "message", "subtype": "bot_message", "bot_id": "B1", "text": "Built", "ts": "1711026302.1"},
     ]
     told = bring(write("boat/2024-03-21.json", json.dumps(day)), "--me", "Nobody")
-    assert "no speaker has (1)\n    Nobody" in told and "--me NAME (1)\n    Ada" in told
+    assert "no speaker has (1)\n    Nobody" in told
+    assert "low trust (1)\n    Ada\n    If one is you, import again with --me NAME" in told
     assert said(db) == [("Ada", "Push", 2), ("bot B1", "Built", 2)]
     assert "Warnings" not in bring("boat", "--me", "ada")
 

@@ -303,7 +303,8 @@ def test_a_deleted_note_ends_and_can_return(db, tmp_path, way_back, has_moved):
     report = bring(db, folder, templated(3, "day"))
     assert report.memories["ended"] == 2
     if way_back == "undo":
-        db.memory.undo(int(re.search(r"memory undo (\d+)", str(report.hints))[1]))
+        (advice,) = (remark.advice for what, remark in report.hints.items() if "gone" in what)
+        db.memory.undo(int(re.search(r"memory undo (\d+)", advice.for_terminal())[1]))
     else:
         bring(db, folder, templated(4, "day"))
     assert (ids(db).keys(), len(current(db))) == before

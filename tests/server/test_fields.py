@@ -21,7 +21,7 @@ from memoradb.server.http.openapi import describe
 from memoradb.server.http.sign_in import SignInHandler
 from memoradb.server.http.sync_files import SyncChangeHandler
 from memoradb.server.http.window import FileHandler
-from memoradb.server.http.window_store import ImportHandler
+from memoradb.server.http.window_import import ImportHandler
 from memoradb.server.mcp.catalogue import PROMPTS, RESOURCES, TEMPLATES, callable_tools
 from memoradb.server.mcp.relay import TOOL_SETS, Client
 from memoradb.server.transport.decoding import ON_LOOP_BYTES

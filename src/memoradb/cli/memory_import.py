@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any, Final
 
 import click
-import msgspec
 
 from memoradb.assistants.install.choices import Installation
 from memoradb.backup.keys import read_key
@@ -22,7 +21,6 @@ from memoradb.exchange import formats, history, importing, note_files, recognisi
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
 from memoradb.exchange.origin import read_again
-from memoradb.exchange.previewing import Preview
 from memoradb.exchange.report import EXAMPLES_MAX, Report
 
 from .memory_output import same_store, say
@@ -63,7 +61,7 @@ def _installed_scope() -> Scope:
 @click.command("import")
 @click.argument("paths", metavar="[PATH]...", nargs=-1, type=LocalPath(exists=True, path_type=Path))
 @click.option("--assistants", is_flag=True, help="Import the sessions and memory files in your home folder.")
-@click.option("--dry-run", is_flag=True, help="Show how PATH would be read, with samples, and store nothing.")
+@click.option("--dry-run", is_flag=True, help="Show what would be added or ended, with samples, and store nothing.")
 @click.option("--again", metavar="SOURCE", help="Read a source again, by default at its path and with its options.")
 @click.option("--erased", is_flag=True, help="Also import what was erased from this store.")
 @click.option("--space", help="The space to store the memories in.")
@@ -117,21 +115,18 @@ def command(
     if reading.again:
         with opened(data, url, token, creates=False) as db:
             paths = (read_again(db, reading, paths[0] if paths else None),)
-    preview = Preview(reading) if dry_run else None
-    with nullcontext(preview) if preview else opened(data, url, token) as target:
+    with opened(data, url, token, creates=not dry_run, may_be_missing=True) as db:
         try:
-            for path in paths:
-                with _readable(path, key_file) as plain, progress("Reading" if dry_run else "Importing") as advance:
-                    if isinstance(target, Preview):
-                        target.run(plain, advance)
-                    else:
+            with importing.destination(db, reading.report, is_dry_run=dry_run) as target:
+                for path in paths:
+                    with _readable(path, key_file) as plain, progress("Reading" if dry_run else "Importing") as advance:
                         importing.Import(target, reading, advance).run(plain, path)
             for name in sorted({*reading.me} - reading.met):
                 reading.report.warnings.add("names of --me that no speaker has", name)
         except OSError as error:
             raise click.ClickException(str(error)) from None
         finally:  # an interrupted import keeps what it has stored
-            _show(reading.report, form, preview)
+            _show(reading.report, form)
     raise SystemExit(reading.report.exit_status)
 
 
@@ -144,7 +139,7 @@ def _readable(path: Path, key_file: str | None) -> AbstractContextManager[Path]:
     return sealed.unsealed(path, key) if key else nullcontext(path)
 
 
-def _show(report: Report, form: str, preview: Preview | None) -> None:
+def _show(report: Report, form: str) -> None:
     refusals = {
         recognising.UNKNOWN,
         recognising.UNKNOWN_TABLES,
@@ -154,16 +149,18 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
     }
     known = [*formats.NAMES, *note_files.FORMAT_NAMES] if refusals.intersection(report.failed) else []
     if form == "json":
-        shown = vars(report) | ({"known_formats": known} if known else {})
-        click.echo(json.dumps(shown | ({"preview": preview.summary} if preview else {}), default=msgspec.to_builtins))
+        click.echo(json.dumps(report.to_builtins() | ({"known_formats": known} if known else {})))
         return
     for what, count in report.read.items():
         say(f"Read {what}: {count:,}")
-    if preview:
-        show_preview(preview.summary)
+    counts = ", ".join(
+        f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added"
+    )
+    if report.preview:
+        say(f"Nothing was stored. The import would report: {counts}.", bold=True)
+        show_preview(report.preview)
     else:
-        counts = (f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added")
-        say(f"Memories: {', '.join(counts)}.", bold=True)
+        say(f"Memories: {counts}.", bold=True)
     sections = {
         "Skipped:": report.skipped,
         "Note:": report.hints,
@@ -179,6 +176,8 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
                 say(example + same_store() if remarks is report.hints else example, "    ")  # a hint is a command
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
+            if remark.advice:
+                say(remark.advice.for_terminal(same_store()), "    ")
     is_first = not any(report.memories[outcome] for outcome in ("known", "moved", "ended"))  # or more would go
     for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] and is_first else ():
         say(f"To undo the import: memoradb memory remove-source {id}{same_store()}")

@@ -13,8 +13,7 @@ _NAMES_MAX: Final = 8
 
 
 def show_preview(summary: Summary) -> None:
-    """Print the counts and the samples."""
-    say(f"Memories: {summary.memories:,} found, including any that you have. Nothing was stored.", bold=True)
+    """Print the days, the speakers and the samples."""
     if summary.first and summary.last:
         say(f"From {_day(summary.first)} to {_day(summary.last)}")
     if summary.undated:

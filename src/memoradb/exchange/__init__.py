@@ -1,6 +1,6 @@
 """Move memories in and out: imports from other tools, exports, and editing as Markdown.
 
-- Imports: ``recognising`` reads a path, for ``importing`` to store or ``previewing`` to show.
+- Imports: ``recognising`` reads a path, for ``importing`` to store. A dry run rolls that back.
   ``files`` opens folders and archives, ``decoding`` reads their text,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
   ``layouts`` knows which files of an export are copies or trash. ``commits`` reads a repository's history.

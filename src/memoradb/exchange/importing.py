@@ -8,8 +8,8 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from functools import cached_property
 from pathlib import Path
@@ -36,6 +36,7 @@ from memoradb.memory.operations.transfer import adopt, enlist, restore, restore_
 from memoradb.memory.transfer.declarations import IDENTITY, Document, Imported, Links, Node, identity
 
 from . import json_lines
+from .advice import Advice, Step
 from .capturing import Capture, find_erased, hide_stored
 from .commits import end_rewritten
 from .files import File
@@ -45,6 +46,7 @@ from .missing_folders import MISSING_FOLDERS, repairs
 from .note_files import entry_path
 from .old_notes import OldNotes
 from .origin import SourceOfImport, read_again
+from .previewing import Summary
 from .recognising import OFF_RECORD, PathReader
 from .report import Remark, Report
 from .revising import Revision
@@ -53,19 +55,14 @@ from .transcripts import Turn
 BATCH_MEMORIES: Final = 1_000
 BATCH_CHARACTERS: Final = 1 << 20
 """A batch is stored when it reaches either size, so that other writers wait only briefly."""
-_MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
+_MASKED: Final = "secrets replaced by [secret]"
 _MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
-_ERASED: Final = "things that were erased from this store; --erased imports them too"
+_ERASED: Final = "things that were erased from this store"
 _TOO_OLD: Final = "messages that are older than a rule of retention allows"
 _DIFFERING: Final = "memories that differ from the source, as after a correction, and stay as they are here"
 _UNPLACED: Final = (
     "chats, mail and notes without a project reach an assistant in a git repository only if it searches for them"
 )
-_AGAIN: Final = (
-    "To offer all of them in one repository, and then only there, run in it: "
-    "memoradb memory import --again {} --project ."
-)
-_AGAIN_IN_WINDOW: Final = "To offer them in one, choose Import again on this source's page, and fill in the project."
 _DELETED: Final = "deleted folders whose repository is unknown; the sessions of each are a project of their own"
 _MERGE: Final = "To assign them to a repository, run in it: memoradb memory merge-projects {} --project ."
 _IN_PROJECTS: Final = """\
@@ -75,10 +72,13 @@ _REFUSED: Final = "records that the store refused"
 _REFUSALS: Final = (ArgumentError, ArithmeticOverflow, TypeMismatch, ConstraintError, LimitError)
 
 
-def import_source(db: HasMemory, path: str | os.PathLike[str] | None = None, **options: Any) -> Report:
+def import_source(
+    db: HasMemory, path: str | os.PathLike[str] | None = None, *, dry_run: bool = False, **options: Any
+) -> Report:
     """Import a file, folder or archive, with the options of ``memoradb memory import``.
 
     With ``again``, the id or name of a source, the path and options default to those of its last import.
+    With ``dry_run``, nothing is stored, and the report says what would be.
     """
     if isinstance(options.get("me"), str):
         options["me"] = (options["me"],)
@@ -90,8 +90,30 @@ def import_source(db: HasMemory, path: str | os.PathLike[str] | None = None, **o
         found = read_again(db, reading, found)
     if found is None or not found.exists():
         raise ArgumentError(f"There is nothing at {found}." if found else "Give a `path`, or a source in `again`.")
-    Import(db, reading, lambda *_: None).run(found)
+    with destination(db, reading.report, is_dry_run=dry_run) as target:
+        Import(target, reading, lambda *_: None).run(found)
     return reading.report
+
+
+@contextmanager
+def destination(db: HasMemory, report: Report, *, is_dry_run: bool) -> Iterator[HasMemory]:
+    """Yield what to import into: the database, or for a dry run a transaction of it that is then rolled back.
+
+    A dry run thus runs the same code as the import, and cannot come to other counts.
+    """
+    if not is_dry_run:
+        yield db
+        return
+    begin: Callable[[], Any] | None = getattr(db, "begin", None)
+    if begin is None:
+        raise ArgumentError("A dry run needs a transaction of its own.", hint="Pass the database.")
+    report.preview = Summary()
+    transaction = begin()
+    try:
+        yield transaction
+    finally:
+        transaction.rollback()
+        report.sources.clear()
 
 
 class Import:
@@ -139,9 +161,11 @@ class Import:
             misread.finish()
         if reader.commits and self._source.id:
             end_rewritten(self._db, path, self._source.id, reader.commits, self._reading)
-        if self._unplaced and self._source.id in self._report.sources:
-            how = _AGAIN_IN_WINDOW if self._reading.uploaded_as else _AGAIN.format(self._source.id)
-            self._report.hints.add(_UNPLACED, how, self._unplaced)
+        if self._unplaced and self._source.id and self._source.id in self._report.sources:
+            stored_as = () if self._report.preview else (self._source.id,)
+            self._report.hints.add(_UNPLACED, count=self._unplaced, advice=Advice(Step.CHOOSE_PROJECT, stored_as))
+        if self._report.preview:  # the other hints are commands for what was stored
+            return
         if deleted := sorted(self._reading.unplaced):
             self._report.hints[_DELETED] = Remark(len(deleted), [_MERGE.format(shlex.join(deleted))])
         if self._projects and (commands := repairs(self._db, self._projects)):
@@ -152,11 +176,13 @@ class Import:
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
         report = self._report
+        self._reading.check_cancelled()
         try:
             capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
             capture.with_erased = self._reading.erased
             read = capture.not_captured(list(turns))
             report.memories.update(capture.store(read)._asdict())
+            self._summarise(capture.items, str(file.name), keep_secrets=False)
             if capture.items and (given := self._source.inputs([{"items": capture.items}])):
                 given |= {"keys": [item["key"] for item in capture.items], "space": self._reading.space}
                 given |= {"path": self._reading.valid(str(file.name)), "models": capture.models}
@@ -170,6 +196,12 @@ class Import:
             report.skipped.add(_TOO_OLD, count=capture.too_old)
         except _REFUSALS as error:
             report.failed.add(_REFUSED, f"{file.name}: {error.message}")
+
+    def _summarise(self, items: Iterable[Any], place: str, *, keep_secrets: bool) -> None:
+        """Add items to the preview, if this is a dry run."""
+        if preview := self._report.preview:
+            for item in items:
+                preview.add(item, place, keep_secrets=keep_secrets)
 
     def _place_deleted(self, turns: list[Turn], keys: list[str]) -> None:
         """Move the messages whose project is a deleted folder to its repository, or note it for the report."""
@@ -193,6 +225,8 @@ class Import:
             node = json_lines.read_node(line)
             if isinstance(project := node["properties"].get("project"), str):
                 self._projects.add(project)
+            if "content" in node["properties"]:
+                self._summarise([node["properties"]], self._reading.place, keep_secrets=self._reading.keep_secrets)
             if json_lines.lacks_errata(node):
                 self._report.warnings.add(json_lines.WITHOUT_ERRATA, json_lines.EXPORT_AGAIN)
             if not self._holds_back(node):
@@ -232,6 +266,7 @@ class Import:
             with suppress(*_REFUSALS):  # such a record was never stored
                 hide_stored(self._db, [item["key"] for item in left_out], space)
         if items := document["items"]:  # an emptied document, like a missing one, ends nothing
+            self._summarise(items, place, keep_secrets=self._reading.keep_secrets)
             self._source.place(document)
             is_note = document.get("kind") not in (None, Kind.INSTRUCTIONS)
             self._unplaced += sum(not item.get("project") for item in items if is_note or _is_message(item))
@@ -274,6 +309,7 @@ class _Batch:
         self._source, self._ends_of = source, ends_of
         self._revision: Revision = revision
         self._is_planned = False
+        self._check_cancelled = reading.check_cancelled
         self._db, self._report, self._keeps_secrets = db, reading.report, reading.keep_secrets
         self._argument = ""
         self._waiting: list[tuple[Any, str]] = []
@@ -297,6 +333,7 @@ class _Batch:
 
     def flush(self) -> None:
         """Store the waiting values, except the documents that the revision holds back."""
+        self._check_cancelled()
         if self._argument == "documents" and not self._is_planned:
             documents = [document for document, _ in self._waiting]
             self._source.inputs(documents)  # the first batch tells which source this is
@@ -329,8 +366,9 @@ class _Batch:
             self._source.stored(bool(counts["added"] or counts["moved"] or (documents and counts["known"])))
             self._report.warnings.add(_DIFFERING, count=counts.pop("differing"))
             for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
-                self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
-            self._report.skipped.add(_ERASED, count=counts.pop("erased"))
+                masked = sum(mask_inputs({"documents": [deepcopy(value)]}))
+                self._report.warnings.add(_MASKED, place, masked, Advice(Step.KEEP_SECRETS))
+            self._report.skipped.add(_ERASED, count=counts.pop("erased"), advice=Advice(Step.INCLUDE_ERASED))
             self._report.skipped.add(_TOO_OLD, count=counts.pop("too_old"))
             self._report.memories.update({outcome: count for outcome, count in counts.items() if count})
         except _REFUSALS as error:

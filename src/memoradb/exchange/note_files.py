@@ -23,7 +23,7 @@ from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.memory.transfer.declarations import Document
 
 from . import history
-from .decoding import NOT_TEXT, decode
+from .decoding import NAME_ENCODING, NOT_TEXT, decode
 from .deleted_folders import DeletedFolders
 from .deleted_notes import ENTRY, Listing
 from .files import READ_ERRORS, File
@@ -139,7 +139,7 @@ class Notes:
         except pages.Unreadable as error:
             self._report.failed.add(str(error), name)
         except Undecodable as error:
-            self._report.failed.add(NOT_TEXT, error.explanation)
+            self._report.failed.add(NOT_TEXT, error.explanation, advice=NAME_ENCODING)
         except Exception as error:  # the parsers raise errors of all kinds for a damaged file
             what = (
                 "unreadable files"

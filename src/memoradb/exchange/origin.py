@@ -15,6 +15,7 @@ from memoradb.memory.model.paragraphs import DOCUMENT_KINDS
 from memoradb.memory.operations.transfer import finish_source, match_sources, source_parts
 from memoradb.memory.transfer.declarations import Adopted, Document, Match, Origin
 
+from .advice import Advice, NeedsChoice, Step
 from .capturing import find_erased
 from .deleted_notes import file_of, is_entry
 from .earlier_reading import Form, Forms
@@ -39,6 +40,7 @@ _REREAD: Final = ("me", "encoding", "keep_secrets")
 """The options that can change an item without changing its key."""
 _HELD: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN count(DISTINCT key)"
 _ANY: Final = "MATCH (:Memory) RETURN 1 LIMIT 1"
+_NAMESAKE: Final = "earlier uploads of this name with another text, which stay as sources of their own"
 _COPY: Final = "earlier imports of this path into another space or project, whose texts stay until you erase them"
 
 
@@ -204,9 +206,10 @@ class SourceOfImport:
                 name, path = _name_of(Path(first.path)), first.path
             elif self._path:
                 self.is_replaced = first.path is not None
-            elif not first.path:  # an upload may be one file of an archive that was uploaded before
+            else:  # an upload may be one file of an archive that was imported before
                 name = first.name or name
         else:
+            self._mention_namesakes(matches)
             # Two machines give one source the same id, which tells nothing of words that may be erased later.
             id, removals = short_id(outline, *map(self._options.get, _SCOPES)), 0
             while any(match.id == id for match in matches):
@@ -220,6 +223,12 @@ class SourceOfImport:
             removals=removals,
             with_erased=self._reading.erased,
         )
+
+    def _mention_namesakes(self, matches: list[Match]) -> None:
+        """Report the uploads of this name. Only the user knows whether a file that is unlike one replaces it."""
+        for match in matches:
+            if self._path is None and match.size and match.options is not None and self._may_be_renamed(match):
+                self._reading.report.warnings.add(_NAMESAKE, self.name, advice=Advice(Step.REPLACE_SOURCE, (match.id,)))
 
     def _corrects(self, option: str, before: dict[str, Any]) -> bool:
         return option in self._options and self._options[option] != before.get(option)
@@ -268,7 +277,7 @@ class SourceOfImport:
         return found
 
     def _check_related(self, match: Match, documents: list[Any], sampled: int) -> None:
-        """Raise ``ArgumentError`` if what should replace a source has neither its name nor anything that it has."""
+        """Raise ``NeedsChoice`` if what should replace a source has neither its name nor anything that it has."""
         if match.shared or not match.size or self.name == match.name or self.is_moving:
             return
         if self._likenesses([match], documents, is_whole=False)[match.id] >= RELATED_MIN:
@@ -279,9 +288,9 @@ class SourceOfImport:
             items = [[form.key, form.space, None] for form in some]
             if any(one.shared and one.id == match.id for one in self._db.memory.run(match_sources, {"items": items})):
                 return
-        raise ArgumentError(
+        raise NeedsChoice(
             f"`{self.name}` shares nothing with the source `{match.name or match.id}`, so nothing was imported.",
-            hint="Import it as a new source. To replace the other one, remove that.",
+            Advice(Step.IMPORT_AS_NEW),
         )
 
     def _is_elsewhere(self, match: Match) -> bool:

@@ -20,8 +20,9 @@ from memoradb.core.text_files import Undecodable, decode_leniently
 from memoradb.memory.transfer.declarations import Document
 
 from . import history, json_lines, past_sessions
+from .advice import Advice, NeedsChoice, Step
 from .commits import read_commits
-from .decoding import NOT_TEXT, decode
+from .decoding import NAME_ENCODING, NOT_TEXT, decode
 from .deleted_folders import DeletedFolders
 from .files import READ_ERRORS, File, files_of, on_disk, start_of
 from .formats import (
@@ -73,6 +74,7 @@ _CHAT_PAGE: Final = re.compile(
 _TAKEOUT_INDEX: Final = re.compile(r'\.service_tile_list\b|class="(?:service_tile_list|job-id hidden)"')
 _START_BYTES: Final = 1 << 19
 """What is read to recognise a file. Google's pages begin with some hundred KB of styles."""
+_UNCLEAR_DATES: Final = "files whose order of day and month is unclear"
 _DAMAGED: Final = "damaged places; the whole records before them were read"
 _PAGES: Final = "chats as web pages; import the export in JSON instead, or Signal's chat.md"
 _UNREAD: Final = "turns that were not understood; upgrade MemoraDB, and import them again"
@@ -81,7 +83,7 @@ _WORKING: Final = "transcripts of sub-agents, and other working files of assista
 
 
 class Sink(Protocol):
-    """Takes what is read: an import stores it, and a preview counts it."""
+    """Takes what is read."""
 
     def add_document(self, document: Document, place: str, left_out: list[Any]) -> None:
         """Take a document, with its place in the input and its items that are off the record."""
@@ -147,7 +149,11 @@ class PathReader:
             try:
                 self._file(file, errors)
             except Undecodable as error:
-                report.failed.add(NOT_TEXT, error.explanation)
+                report.failed.add(NOT_TEXT, error.explanation, advice=NAME_ENCODING)
+            except NeedsChoice as error:
+                if error.advice.step is not Step.CHOOSE_DATES:  # the others concern the whole import
+                    raise
+                report.failed.add(_UNCLEAR_DATES, f"{file.name}: {error.message}", advice=error.advice)
             except ArgumentError as error:
                 report.failed.add("files that were not read", f"{file.name}: {error.message}")
             except ImportError:
@@ -157,10 +163,10 @@ class PathReader:
             for error in errors:
                 report.failed.add("unreadable files", f"{file.name}: {error}")
         for speaker in () if any(speakers.values()) else speakers:
-            report.warnings.add("speakers who all have low trust; if one is you, import again with --me NAME", speaker)
+            report.warnings.add("speakers who all have low trust", speaker, advice=Advice(Step.NAME_YOURSELF))
         speakers.clear()
         if not (report.read or report.failed):
-            report.failed.add(NOTHING, str(self._path))
+            report.failed.add(NOTHING, self._path.name if self._reading.uploaded_as else str(self._path))
 
     def _read_commits(self) -> None:
         self._reading.place, self._reading.origin = str(self._path), str(self._path.resolve())
@@ -227,9 +233,9 @@ class PathReader:
                 if is_binary and not name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)):
                     report.failed.add(_unknown(name), name)
                 elif is_binary and suffix == ".txt" and not file.is_named:
-                    report.skipped.add(NOT_TEXT, error.explanation)
+                    report.skipped.add(NOT_TEXT, error.explanation, advice=NAME_ENCODING)
                 else:
-                    report.failed.add(NOT_TEXT, error.explanation)
+                    report.failed.add(NOT_TEXT, error.explanation, advice=NAME_ENCODING)
                 return
             self._text(file, head, pieces, errors)
 
@@ -302,6 +308,7 @@ class PathReader:
     def _chunks(self, file: File, errors: list[Exception]) -> Iterator[bytes]:
         try:
             for chunk in file.chunks():
+                self._reading.check_cancelled()
                 self._read_bytes += len(chunk)
                 if self._total_bytes > _PROGRESS_BYTES_MIN:
                     self._progress(file.name.name, min(self._read_bytes / self._total_bytes, 1))
@@ -347,6 +354,8 @@ class PathReader:
                         self._manifest(claude.downloads(record))
                     elif not isinstance(record, Partial):
                         unknown, first_unknown = unknown + 1, first_unknown or number
+                except NeedsChoice:
+                    raise
                 except (ValidationError, UnicodeError, ArgumentError) as error:
                     report.failed.add("invalid records", f"{reading.place}: {error}")
         if lacks_end:
@@ -375,7 +384,7 @@ class PathReader:
         ):
             return "exports that were altered, or written by a newer MemoraDB"
         option = "space" if self._reading.space else self._reading.project and "project"
-        return option and f"MemoraDB exports, which keep their {option}s; leave out --{option}"
+        return option and f"MemoraDB exports, which keep their {option}s; import them without a {option}"
 
     def _add_chat(self, file: File, text: str | None, messages: Iterable[Document]) -> None:
         """Add a chat that earlier releases may have stored as a note. A web page has no ``text``."""

@@ -14,7 +14,6 @@ from typing import Any, Final
 
 from msgspec import Struct
 
-from memoradb.core.errors import ArgumentError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.erased import PLACEHOLDER
 from memoradb.memory.model.headings import SEPARATOR
@@ -23,6 +22,7 @@ from memoradb.memory.operations.transfer import adopted, end_documents, finish_s
 from memoradb.memory.text.secrets import stored_forms
 from memoradb.memory.transfer.declarations import Adopted, Document
 
+from .advice import Advice, NeedsChoice, Step
 from .deleted_notes import Listing, file_of, is_entry
 from .formats.documents import Reading
 from .origin import SourceOfImport
@@ -33,7 +33,6 @@ UNASKED_MAX: Final = 10
 """An import may always end this many notes, even if they are all."""
 
 _DELETED: Final = "notes that are gone or empty; their memories have ended, and return if the notes do"
-_UNDO: Final = "To keep them in use, import with --keep-deleted from now on, and run: memoradb memory undo {}"
 
 
 class _Earlier(Struct):
@@ -125,7 +124,7 @@ class Revision:
     def plan(self, listing: Listing) -> list[tuple[Document, str]]:
         """Pair what was lost with what is new, and return the documents that have waited, with their places.
 
-        Raise ``ArgumentError`` if most notes are gone, unless the caller has said what to do.
+        Raise ``NeedsChoice`` if most notes are gone, unless the caller has said what to do.
         """
         missing = self._missing(listing)
         lost, new = self._candidates(missing)
@@ -221,9 +220,9 @@ class Revision:
         going = self._deleted_notes
         total = sum(earlier.is_in_use for earlier in self._earlier.values())
         if self._reading.end_deleted is None and going > UNASKED_MAX and 2 * going > total:
-            raise ArgumentError(
+            raise NeedsChoice(
                 f"{going:,} of the {total:,} notes of `{self._source.name}` are gone, so no note was changed.",
-                hint="If a disk is missing, connect it. Otherwise import with --end-deleted or --keep-deleted.",
+                Advice(Step.DECIDE_ON_DELETED),
             )
 
     def _present(self) -> set[str]:
@@ -266,7 +265,9 @@ class Revision:
             finished = self._db.memory.run(finish_source, given)
             ended += finished.ended
             if finished.ended:
-                self._reading.report.hints.add(_DELETED, _UNDO.format(finished.transaction), self._deleted_notes)
+                committed = (str(finished.transaction),) if finished.transaction else ()
+                advice = Advice(Step.KEEP_DELETED, committed)
+                self._reading.report.hints.add(_DELETED, count=self._deleted_notes, advice=advice)
         if ids or keys:
             ended += self._db.memory.run(end_documents, {"ids": ids, "keys": keys, "space": self._reading.space}).ended
         return ended

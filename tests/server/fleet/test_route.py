@@ -127,6 +127,8 @@ REQUESTS = [
     ("POST", "/window/w/api/store/about", {}),
     *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("captions", "titles")),
     ("POST", "/window/w/api/import?name=notes.md", b"- Cy lives in Oslo.\n"),
+    ("POST", "/window/w/api/import?name=more.md&dry_run=1", b"- Di lives in Rome.\n"),
+    ("POST", "/window/w/api/import/progress", {"job": "none"}),
     ("POST", "/window/w/sign-out", {}),
     ("GET", "/api/v1/schema", None),
 ]

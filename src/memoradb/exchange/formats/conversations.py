@@ -10,6 +10,7 @@ from msgspec import Struct
 from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
 from memoradb.memory.transfer.declarations import Document
 
+from ..advice import Advice, Step
 from .documents import Reading
 
 MACHINERY: Final = "system messages, reasoning and tool calls"
@@ -87,4 +88,6 @@ def sessions(
         if path is main or reading.branches:
             yield _document(reading, name, session, title, said)
         else:
-            reading.report.skipped.add("messages on abandoned branches; --branches imports them", count=len(said))
+            reading.report.skipped.add(
+                "messages on abandoned branches", count=len(said), advice=Advice(Step.INCLUDE_BRANCHES)
+            )

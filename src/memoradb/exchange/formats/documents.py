@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar
 
 from msgspec import Struct, ValidationError, convert, field
 
+from memoradb.core.errors import Cancelled
 from memoradb.core.text_files import check_encoding
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key
@@ -76,12 +77,19 @@ class Reading(Struct):
     """Whether to import the items that were erased."""
     has_erased: bool = False
     """Whether the store has erased items that this import must leave out."""
+    is_cancelled: Callable[[], bool] = lambda: False
+    """Whether the import should stop. It asks between its transactions, so that its report stays exact."""
     may_hold: Callable[[list[str]], bool] = lambda _: False
     """Whether the store has, or may have erased, a memory with one of some keys."""
 
     def __post_init__(self) -> None:
         if self.encoding:
             check_encoding(self.encoding)
+
+    def check_cancelled(self) -> None:
+        """Raise ``Cancelled`` if the import should stop."""
+        if self.is_cancelled():
+            raise Cancelled("The import was cancelled.")
 
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""

@@ -11,12 +11,13 @@ from msgspec import Struct, convert
 from memoradb.memory.model.conversation import session_in
 from memoradb.memory.transfer.declarations import Document
 
+from ..advice import Advice, Step
 from .documents import Reading
 from .mem0_users import results_in
 
 _OWN_SPACES: Final = "users of mem0, who each have a space of their name"
-_ONE_SPACE: Final = "users of mem0 who share the space of --space; without it, each gets one"
-_ALONE: Final = "the one user of mem0, in the default space; for a chatbot, import all users together or give --space"
+_ONE_SPACE: Final = "users of mem0 who share the space that you named; without it, each gets one"
+_ALONE: Final = "the one user of mem0, in the default space"
 _NO_USER: Final = "memories of mem0 without a user, in the default space"
 _UNCLEAR: Final = "relations of mem0 whose user is unclear; export one result of get_all for each user"
 _IDS: Final = ("agent_id", "app_id", "actor_id")
@@ -110,7 +111,7 @@ def _space_of(user: str, reading: Reading) -> str | None:
         users.met.add(user)
     if not users.are_several(reading.encoding):
         if is_new and not reading.space:
-            warnings.add(_ALONE, user)
+            warnings.add(_ALONE, user, advice=Advice(Step.NAME_SPACE))
         return None
     if is_new:
         warnings.add(_ONE_SPACE if reading.space else _OWN_SPACES, user)

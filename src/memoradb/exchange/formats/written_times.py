@@ -11,6 +11,7 @@ from typing import Final
 
 from memoradb.core.errors import ArgumentError
 
+from ..advice import Advice, NeedsChoice, Step
 from .documents import Reading
 
 ORDERS: Final = {"day-first": (2, 1, 0), "month-first": (2, 0, 1), "year-first": (0, 1, 2)}
@@ -51,7 +52,7 @@ def order_of(dates: Sequence[str], reading: Reading, is_chat: bool = False) -> s
     """Return the order that fits the most dates. Those of a chat should also ascend.
 
     Raises:
-        ArgumentError: two orders fit equally and give different days, and ``--dates`` does not choose.
+        NeedsChoice: two orders fit equally and give different days, and the reading does not choose.
     """
     each = {order: [_day(text, order) for text in dates] for order in ORDERS}
     valid = {order: [day for day in days if day] for order, days in each.items()}
@@ -74,7 +75,7 @@ def order_of(dates: Sequence[str], reading: Reading, is_chat: bool = False) -> s
     if is_chat and len(ascending) == 1:
         reading.report.warnings.add(f"dates read {ascending[0]}, as only that keeps them in order", reading.place)
         return ascending[0]
-    raise ArgumentError(f"{example} can be read in two ways; give --dates {' or --dates '.join(best)}")
+    raise NeedsChoice(f"{example} can be read in two ways", Advice(Step.CHOOSE_DATES, tuple(best)))
 
 
 def _day(text: str, order: str) -> date | None:
