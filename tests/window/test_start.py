@@ -9,8 +9,10 @@ from playwright.sync_api import expect
 from memoradb.core.hook_folder import FAILED, HookFolder
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
+from memoradb.server.owner_token import ensure_token
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
+from tests.window import browser
 from tests.window.visitor import Visitor
 
 CHAT = "21/03/2025, 10:00 - Ada: The kiln is hot\n21/03/2025, 10:01 - Bo: Mind the kiln door\n"
@@ -58,6 +60,34 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("button", name="kiln, 2 memories", exact=True)).to_be_visible()
 
 
+def test_new_keeps_its_fields_and_stores_and_pins_in_one_change(db, window) -> None:
+    page = window()
+    page.get_by_role("button", name="New memory").click()
+    page.get_by_role("textbox", name="text").fill("I fire on Fridays")
+    page.get_by_role("combobox", name="Space").fill("studio")
+    page.get_by_label("Pin it").check()
+    page.keyboard.press("Escape")
+    page.get_by_role("button", name="New memory").click()
+    page.get_by_role("combobox", name="Project").press("Control+Enter")
+    expect(page.get_by_text("Stored and pinned.")).to_be_visible()
+    assert [(memory.space, memory.pinned) for memory in db.memory.browse().memories] == [("studio", True)]
+    browser.settle(page)
+    page.keyboard.press("z")
+    expect(page.get_by_text("Undone: Stored and pinned.")).to_be_visible()
+    assert db.memory.browse().total == 0
+
+
+def test_a_file_that_is_too_large_is_refused_in_plain_words(db, context) -> None:
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0, body_bytes_max=1 << 20)
+    with running(db, config):
+        page = context.new_page()
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}")
+        page.get_by_role("button", name="Import a file").click()
+        browser.upload(page, "note.md", "clay " * 300_000, "Import")
+        refusal = "Nothing was stored: the file is larger than the 1 MB that an upload may have."
+        expect(page.get_by_role("alert")).to_have_text(refusal)
+
+
 def test_a_file_in_a_code_page_is_refused_until_its_encoding_is_named(db, window) -> None:
     page = window()
     page.get_by_role("button", name="Import a file").click()
@@ -75,6 +105,9 @@ def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> 
     page = window()
     page.get_by_role("button", name="Load the sample").click()
     expect(page.get_by_role("banner")).to_contain_text("Space sample")
+    page.get_by_role("button", name="New memory").click()
+    expect(page.get_by_role("dialog").get_by_role("combobox", name="Space")).to_have_value("")
+    page.keyboard.press("Escape")
     page.get_by_role("link", name="Activity").click()
     page.get_by_role("link", name="Briefing").click()
     expect(page.locator("pre")).to_contain_text("made-up person")

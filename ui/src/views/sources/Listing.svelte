@@ -4,11 +4,11 @@
   import { load } from '../../lib/load.svelte';
   import Loading from '../../lib/Loading.svelte';
   import Pages from '../../lib/Pages.svelte';
-  import { address, go, route } from '../../lib/route.svelte';
-  import { summary } from './imported.svelte';
+  import { address, route } from '../../lib/route.svelte';
+  import { summary, type Source } from './imported.svelte';
+  import Search from './Search.svelte';
 
   const PAGE = 50;
-  const TYPING_MS = 150;
   /** `title` is that of the page, and is not repeated. */
   let { within, title }: { within?: string; title?: string } = $props();
   const skip = $derived(Number(route.params.page) || 0);
@@ -16,30 +16,22 @@
   const listed = load(() => call('sources', { within: source, search: route.params.q, skip, limit: PAGE + 1 }));
   const sources = $derived(listed.value?.sources ?? []);
   const label = $derived(within ? 'Conversations and notes' : 'Sources');
-  let timer: ReturnType<typeof setTimeout>;
 
-  function search(q: string) {
-    clearTimeout(timer);
-    timer = setTimeout(() => go('sources', within, { q }, true), TYPING_MS);
+  /** The search goes along into a source that was found by its texts, to lead to the message. */
+  function linkTo({ id, title = '' }: Source): string {
+    const { q = '' } = route.params;
+    const words = q.toLowerCase().split(/\s+/);
+    return address('sources', id, words.every((word) => title.toLowerCase().includes(word)) ? {} : { q });
   }
-  $effect(() => () => clearTimeout(timer));
 </script>
 
-<input
-  class="field"
-  type="search"
-  dir="auto"
-  aria-label="Search {label.toLowerCase()}"
-  placeholder="Search titles and texts"
-  value={route.params.q ?? ''}
-  oninput={({ currentTarget }) => search(currentTarget.value)}
-/>
+<Search id={within} label="Search {label.toLowerCase()}" placeholder="Search titles and texts" />
 {#if listed.error?.status}<p class="error" role="alert">{listed.error.message}</p>{/if}
 {#if sources.length}
   <ul aria-label={label}>
     {#each sources.slice(0, PAGE) as source (source.id)}
       <li>
-        <a href={address('sources', source.id)} title={source.path} class={{ former: !source.memories }}>
+        <a href={linkTo(source)} title={source.path} class={{ former: !source.memories }}>
           <b class={{ quoted: within && source.title !== source.name }}><bdi>{source.title}</bdi></b>
           {#if source.space && !within}<bdi class="tag" title="Space">{source.space}</bdi>{/if}
           <small>{summary(source, title)}</small>
@@ -54,7 +46,6 @@
 <p><Pages next={sources.length > PAGE ? skip + PAGE : undefined} /></p>
 
 <style>
-  input,
   p {
     margin-block: 14px;
   }

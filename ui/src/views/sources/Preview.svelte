@@ -1,7 +1,6 @@
 <!-- @component How an upload would be read: its days, speakers, spaces and some samples. -->
 <script lang="ts" module>
   export interface Summary {
-    memories: number;
     first: string | null;
     last: string | null;
     speakers: Record<string, number>;

@@ -1,15 +1,15 @@
 <!-- @component A source, or the conversation or note `id` of it: what can be done with it, and its contents or text. -->
 <script lang="ts">
   import { call, type Answer, type Failure } from '../../lib/api';
-  import { change, say } from '../../lib/changes.svelte';
+  import { say } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
   import Loading from '../../lib/Loading.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
-  import { count, figure } from '../../lib/words';
   import Document from './Document.svelte';
   import { again, summary, type Source } from './imported.svelte';
   import Listing from './Listing.svelte';
+  import Removal from './Removal.svelte';
 
   let { source, id }: { source: Source; id: string } = $props();
   const isWhole = $derived(id === source.id);
@@ -25,11 +25,6 @@
     } catch (failure) {
       say((failure as Failure).message);
     }
-  }
-  function remove() {
-    plan = undefined;
-    const inputs = { id, reason: 'Removed in the web UI' };
-    change('removeSource', inputs, ({ removed }) => `Removed ${count(removed, 'memory', 'memories')}.`);
   }
   function importAgain() {
     again.source = source;
@@ -50,19 +45,7 @@
       {/each}
     </p>
     {#if plan}
-      <div class="note waiting" role="alert">
-        <p>
-          <b>This removes {count(plan.removed, 'memory', 'memories')}.</b>
-          {#if plan.kept}Kept because they were corrected, locked or on hold: {figure(plan.kept)}.{/if}
-          {#if plan.shared}Kept because another source has them: {figure(plan.shared)}.{/if}
-          {#if plan.resting}Other memories rest on them, and may become stale.{/if}
-          Nothing is erased. Importing {isWhole ? 'it' : 'its source'} again brings it back.
-        </p>
-        <p class="row">
-          <button class="main" onclick={remove}>Remove</button>
-          <button {@attach (button) => button.focus()} onclick={() => (plan = undefined)}>Cancel</button>
-        </p>
-      </div>
+      <Removal {id} {plan} {isWhole} onclose={() => (plan = undefined)} />
     {:else if store.about?.writes}
       <p class="row">
         {#if isWhole}<button onclick={importAgain}>Import again…</button>{/if}

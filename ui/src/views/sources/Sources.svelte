@@ -6,6 +6,7 @@
   import Loading from '../../lib/Loading.svelte';
   import { route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
+  import LatestImport from './LatestImport.svelte';
   import Listing from './Listing.svelte';
   import Source from './Source.svelte';
   import { sourceIn } from './imported.svelte';
@@ -17,6 +18,7 @@
   const open = $derived(sources?.find((source) => source.id === id));
 </script>
 
+<LatestImport />
 {#if listed.error?.status}<p class="error" role="alert">{listed.error.message}</p>{/if}
 {#if open}
   {#key route.id}<Source source={open} id={route.id} />{/key}

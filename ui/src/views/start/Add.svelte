@@ -1,43 +1,60 @@
-<!-- @component Writes a memory. A text that was not saved is there again when the dialog reopens. -->
+<!-- @component Writes a memory. A text that was not saved is there again, with its fields, when the dialog reopens. -->
 <script lang="ts" module>
-  let content = $state('');
+  const draft = $state({ content: '', topics: '', isPinned: false, place: { space: '', project: '' } });
 </script>
 
 <script lang="ts">
+  import { call, type Answer } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import Dialog from '../../lib/Dialog.svelte';
   import { store } from '../../lib/store.svelte';
+  import { placeOfPage } from './place';
   import Where from './Where.svelte';
 
   let form: HTMLFormElement;
-  let isPinned = $state(store.dialog === 'pin');
-  let isSaving = $state(false);
   let error = $state('');
+  if (!draft.content) Object.assign(draft, { topics: '', isPinned: false, place: placeOfPage() });
+  if (store.dialog === 'pin') draft.isPinned = true;
+
+  async function outcome({ id, status, masked }: Answer<'store'>): Promise<string> {
+    if (status === 'rejected') return 'Not stored: it was removed as wrong before.';
+    const secrets = masked ? ', with [secret] in place of what looked like one' : '';
+    if (status === 'pending') return `Stored${secrets}. It waits for your approval.`;
+    if (status !== 'reinforced') return `Stored${draft.isPinned ? ' and pinned' : ''}${secrets}.`;
+    const known = 'That was stored before, and is in use.';
+    if (!draft.isPinned) return known;
+    const { pinned } = await call('get', { id });
+    return `${known} ${pinned ? 'It is pinned.' : 'It is locked, so it was not pinned.'}`;
+  }
 
   async function onsubmit(event: SubmitEvent) {
     event.preventDefault();
-    if (isSaving) return;
-    const { topics = '', ...place } = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
-    const about = String(topics)
+    const about = draft.topics
       .split(',')
       .map((name) => name.trim())
       .filter(Boolean);
-    const inputs = { content, about, ...place, source: 'human_curation', reason: 'Written in the web UI' };
-    isSaving = true;
-    const stored = await change(
-      'store',
-      inputs,
-      ({ status, masked }) =>
-        ({ reinforced: 'That was stored already.', rejected: 'Not stored: it was removed as wrong before.' })[status] ??
-        (masked ? 'Stored, with [secret] in place of what looked like one.' : 'Stored.'),
-      (failure) => (error = failure.message),
-    );
-    if (stored && isPinned && stored.status !== 'rejected')
-      await change('pin', { ids: [stored.id] }, 'Stored and pinned.');
-    if (stored) content = store.dialog = '';
-    isSaving = false;
+    const inputs = {
+      content: draft.content,
+      about,
+      space: draft.place.space || undefined,
+      project: draft.place.project || undefined,
+      pinned: draft.isPinned || undefined,
+      source: 'human_curation',
+      reason: 'Written in the web UI',
+    };
+    if (!(await change('store', inputs, outcome, (failure) => (error = failure.message)))) return;
+    draft.content = '';
+    store.dialog = '';
+  }
+
+  function onkeydown(event: KeyboardEvent) {
+    if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    form.requestSubmit();
   }
 </script>
+
+<svelte:document {onkeydown} />
 
 <Dialog title="New memory">
   <form bind:this={form} {onsubmit}>
@@ -48,17 +65,17 @@
       required
       aria-label="The memory’s text"
       placeholder="One thing, in a whole sentence"
-      bind:value={content}
-      onkeydown={({ key, ctrlKey, metaKey }) => key === 'Enter' && (ctrlKey || metaKey) && form.requestSubmit()}
-    ></textarea>
+      bind:value={draft.content}></textarea>
     <div class="fields">
-      <label>About <input name="topics" dir="auto" placeholder="Names, with commas" /></label>
-      <Where />
+      <label>About <input bind:value={draft.topics} dir="auto" placeholder="Names, with commas" /></label>
+      <Where bind:place={draft.place} />
     </div>
     {#if error}<p class="error" role="alert">Not stored. {error}</p>{/if}
     <p class="submit">
-      <label><input type="checkbox" bind:checked={isPinned} /> Pin it, so that every session starts with it</label>
-      <button class="main" disabled={isSaving}>Store <kbd>Ctrl ⏎</kbd></button>
+      <label>
+        <input type="checkbox" bind:checked={draft.isPinned} /> Pin it, so that every session starts with it
+      </label>
+      <button class="main">Store <kbd>Ctrl ⏎</kbd></button>
     </p>
   </form>
 </Dialog>

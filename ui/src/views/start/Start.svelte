@@ -1,24 +1,23 @@
 <!-- @component What a store without memories offers. -->
 <script lang="ts">
-  import type { Failure } from '../../lib/api';
-  import { say } from '../../lib/changes.svelte';
+  import { endUndoStack, say, write } from '../../lib/changes.svelte';
   import Icon, { type Name } from '../../lib/Icon.svelte';
-  import { live } from '../../lib/live.svelte';
   import { address, go } from '../../lib/route.svelte';
   import { askStore, store } from '../../lib/store.svelte';
 
   let isLoading = $state(false);
 
-  async function loadSample() {
+  async function storeSample() {
     isLoading = true;
     try {
-      go('memories', '', { space: await askStore<string>('sample') });
-      say('The sample is in a space of its own. To get rid of it, choose “Remove all”.');
-    } catch (error) {
-      say((error as Failure).message);
+      const space = await askStore<string>('sample');
+      endUndoStack('Loaded the sample.');
+      go('memories', '', { space });
+      // One of its memories is locked, which only an erasure passes.
+      say('The sample is in a space of its own. To get rid of it, choose “Remove all” and then “Erase for good”.');
+    } finally {
+      isLoading = false;
     }
-    isLoading = false;
-    live.edits++;
   }
 </script>
 
@@ -55,7 +54,7 @@
         'memories',
         isLoading ? 'Loading…' : 'Load the sample',
         'Five weeks of a made-up person, kept apart from your own.',
-        loadSample,
+        () => write(storeSample),
       )}
     {/if}
   </div>
