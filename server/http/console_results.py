@@ -12,6 +12,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.errors import Cancelled, DeadlineExceeded
 from memoradb.core.printable import printable
 from memoradb.core.semantics import order_key
 from memoradb.core.spans import truncated
@@ -46,15 +47,28 @@ _CELL_ITEMS: Final = CELL_CHARACTERS // 2
 """More list items than these cannot fit into a cell."""
 
 
+type Row = Sequence[Value]
+
+
 def shown(result: StatementResult) -> dict[str, Any]:
     """Return the first rows as text, the graph that the result contains, and the summary."""
+    summary = summary_value(result)
+    try:
+        return _contents(result) | {"summary": summary}
+    except Cancelled, DeadlineExceeded:
+        if result.summary.query_type == "r":
+            raise
+    # The write has committed, so it must not be reported as stopped.
+    return _contents(StatementResult((), [], 0, result.summary)) | {"summary": summary}
+
+
+def _contents(result: StatementResult) -> dict[str, Any]:
     first_rows = list(islice(result.rows(), ROWS_MAX))
     table = _table(result.columns, first_rows)
     return {
         **table,
         "by_property": _by_property(result.columns, first_rows[: len(table["rows"])]),
         "graph": _graph(result, len(table["rows"])),
-        "summary": summary_value(result),
     }
 
 
@@ -89,31 +103,40 @@ def _ranks(values: list[Value], texts: list[str | None]) -> list[int]:
     return [bisect_left(ordered, key) for key in keys]
 
 
-def _by_property(names: Sequence[str], rows: Sequence[Sequence[Value]]) -> dict[str, Any] | None:
+def _by_property(names: Sequence[str], rows: Sequence[Row]) -> dict[str, Any] | None:
     """Return the table with a column for each property of a column of elements; None if it has no such column."""
-    columns: list[tuple[str, list[Value]]] = []
-    has_elements = False
-    for number, name in enumerate(names):
-        values = [row[number] for row in rows]
-        keys = _property_keys(values)
-        if not keys:
-            columns.append((name, values))
-            continue
-        has_elements = True
-        maps = [{} if value is None else value.properties for value in values]
-        columns += [(f"{name}.{key}", [properties.get(key) for properties in maps]) for key in keys]
-    if not has_elements:
-        return None
-    return _table([name for name, _ in columns], zip(*(values for _, values in columns), strict=True))
+    keys = [found if len(found) <= PROPERTY_COLUMNS_MAX else [] for found in _property_keys(len(names), rows)]
+    return _table(*_spread(names, rows, keys)) if any(keys) else None
 
 
-def _property_keys(values: list[Value]) -> list[str]:
-    """Return the keys of a column of nodes or relationships, or none for other values and for too many keys."""
-    elements = [value for value in values if value is not None]
-    if not all(isinstance(element, (Node, Relationship)) for element in elements):
-        return []
-    keys = list(dict.fromkeys(key for element in elements for key in element.properties))
-    return keys if len(keys) <= PROPERTY_COLUMNS_MAX else []
+def _property_keys(width: int, rows: Iterable[Row]) -> list[list[str]]:
+    """Return the property keys of each column. One that holds other values than nodes and relationships has none."""
+    keys: dict[int, dict[str, None]] = {number: {} for number in range(width)}
+    for row in rows:
+        check_cancelled()
+        for number in list(keys):
+            value = row[number]
+            if isinstance(value, (Node, Relationship)):
+                keys[number].update(dict.fromkeys(value.properties))
+            elif value is not None:
+                del keys[number]
+    return [list(keys.get(number, ())) for number in range(width)]
+
+
+def _spread(names: Sequence[str], rows: Iterable[Row], keys: list[list[str]]) -> tuple[list[str], Iterator[Row]]:
+    """Replace each column that has ``keys`` by a column for each key. Return the names and the rows."""
+    spread_names: list[str] = []
+    for name, column_keys in zip(names, keys, strict=True):
+        spread_names += [f"{name}.{key}" for key in column_keys] or [name]
+
+    def spread_row(row: Row) -> Row:
+        values: list[Value] = []
+        for value, column_keys in zip(row, keys, strict=True):
+            properties = value.properties if isinstance(value, (Node, Relationship)) else {}
+            values += [properties.get(key) for key in column_keys] or [value]
+        return values
+
+    return spread_names, map(spread_row, rows)
 
 
 def _graph(result: StatementResult, table_rows: int) -> dict[str, Any]:
@@ -212,26 +235,36 @@ def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
         "group": ":".join(node.labels) or "No label",
         "properties": [[key, text, truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in _literals(node)],
         "texts": _texts(node),
+        "is_endpoint": not node.element_id,  # see ``Graph``
     }
 
 
-def json_file(result: StatementResult) -> Iterator[bytes]:
-    """Encode all rows as an array of objects."""
+def exported(result: StatementResult, by_property: bool) -> tuple[Sequence[str], Iterable[Row]]:
+    """Return the names of the columns and all rows. With ``by_property``, each property of elements has a column."""
+    if not by_property:
+        return result.columns, result.rows()
+    return _spread(result.columns, result.rows(), _property_keys(len(result.columns), result.rows()))
+
+
+def json_file(names: Sequence[str], rows: Iterable[Row]) -> Iterator[bytes]:
+    """Encode rows as an array of objects."""
     yield b"["
-    for number, row in enumerate(result.rows()):
+    for number, row in enumerate(rows):
         yield b",\n" if number else b"\n"
-        yield from json_pieces(dict(zip(result.columns, row, strict=True)))
+        yield from json_pieces(dict(zip(names, row, strict=True)))
     yield b"\n]\n"
 
 
-def csv_file(result: StatementResult) -> Iterator[bytes]:
-    """Encode all rows as CSV, with text in quotes."""
-    return chain([_csv_line(result.columns)], map(_csv_line, result.rows()))
+def csv_file(names: Sequence[str], rows: Iterable[Row]) -> Iterator[bytes]:
+    """Encode rows as CSV. Text is in quotes, and null is an empty field without them, as PostgreSQL writes it."""
+    return chain([_csv_line(names)], map(_csv_line, rows))
 
 
-def _csv_line(row: Iterable[Value]) -> bytes:
+def _csv_line(row: Row) -> bytes:
+    if len(row) == 1 and row[0] is None:
+        return b"\r\n"  # the csv module refuses to write an empty line
     line = io.StringIO()
-    csv.writer(line, quoting=csv.QUOTE_NONNUMERIC).writerow(map(_csv_field, row))
+    csv.writer(line, quoting=csv.QUOTE_STRINGS).writerow(map(_csv_field, row))
     return line.getvalue().encode(errors="replace")
 
 

@@ -1,6 +1,11 @@
 """Operate the console and its drawing."""
 
+from collections.abc import Callable
+
+import pytest
 from playwright.sync_api import Locator, Page
+
+FRAMES_MAX = 1_000
 
 
 def button(page: Page, name: str) -> Locator:
@@ -14,6 +19,15 @@ def editor(page: Page) -> Locator:
 def run(page: Page, text: str) -> None:
     editor(page).fill(text)
     page.keyboard.press("Control+Enter")
+
+
+def until(page: Page, condition: Callable[[], bool]) -> None:
+    """Let the page render until a condition holds."""
+    for _ in range(FRAMES_MAX):
+        if condition():
+            return
+        page.evaluate("new Promise(requestAnimationFrame)")
+    pytest.fail("The page did not change as expected.")
 
 
 def centre(node: Locator) -> tuple[float, float]:

@@ -7,7 +7,11 @@ from itertools import pairwise
 import pytest
 from playwright.sync_api import expect
 
-from tests.window.console import button, centre, editor, run
+from memoradb.core.errors import Cancelled
+from memoradb.server.http import console_results
+from tests.server.several_databases import several
+from tests.window.browser import settle
+from tests.window.console import button, centre, drag, editor, run, until
 
 PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
 
@@ -317,3 +321,160 @@ def test_the_panel_of_an_expanded_hub_covers_no_node_and_shows_its_counts(db, wi
     panel = page.get_by_role("group", name="Chosen node")
     assert max(centre(node)[0] for node in page.locator(".node").all()) < panel.bounding_box()["x"]
     assert panel.locator(".kinds").evaluate("list => list.scrollWidth <= list.clientWidth")
+
+
+ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH a, b WHERE a * b < -rand()"
+
+
+def test_a_drawing_explores_the_database_and_the_moment_of_its_result(tmp_path, context, axe) -> None:
+    with several(tmp_path, "hr", "shop", token="secret") as served:
+
+        def execute(query: str) -> None:
+            assert served.request("POST", "/query", {"query": query}, {"Authorization": "Bearer secret"}).status == 200
+
+        execute("USE hr CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: 'Bo'})")
+        execute("USE shop CREATE (:Person {name: 'Eve'})-[:MANAGES]->(:Person {name: 'Finn'})")
+        page = context.new_page()
+        page.goto(f"{served.http_url}/db/shop/?token=secret#/console")
+        nodes = page.locator(".node")
+        run(page, "USE hr MATCH ()-[r]->() RETURN r")
+        expect(nodes).to_have_text(["Ada", "Bo"])
+        button(page, "Plan").click()
+        button(page, "Run and measure").click()
+        expect(page.get_by_role("columnheader", name="Rows found")).to_be_visible()
+
+        run(page, "USE hr AS OF datetime() MATCH (n {name: 'Ada'}) RETURN n")
+        expect(page.get_by_role("cell", name="(:Person {name: 'Ada'})")).to_be_visible()
+        execute("USE hr MATCH (a {name: 'Ada'})-->(b) DETACH DELETE b CREATE (a)-[:HIRED]->(:Person {name: 'Cy'})")
+        button(page, "Graph").click()
+        expect(page.get_by_text("reads the database hr as it was then")).to_be_visible()
+        button(page, "Ada").press("Enter")
+        expect(nodes).to_have_text(["Ada", "Bo"])
+        expect(page.locator(".kinds")).to_have_text("KNOWS, outgoing: 1 of 1")
+        axe(page)
+
+        run(page, "CALL db.schema.visualization()")
+        button(page, "Person").press("Enter")
+        expect(page.get_by_role("group", name="Chosen node")).to_contain_text("This node is virtual")
+
+        run(page, "CREATE ROLE clerk")
+        expect(page.get_by_text("Done.", exact=True)).to_be_visible()
+        run(page, "SHOW ROLES")
+        expect(page.get_by_role("cell", name="clerk")).to_be_visible()
+        button(page, "Plan").click()
+        expect(page.get_by_text("has no plan")).to_be_visible()
+        page.close()
+
+
+def test_a_script_runs_once_for_a_gesture_keeps_its_result_and_tells_how_far_it_got(db, window, axe) -> None:
+    page = window("console")
+    editor(page).fill("CREATE (:Dbl)")
+    for clicks in (1, 2):  # the second click of a double click, after a quick answer
+        button(page, "Run Ctrl Enter").hover()
+        page.mouse.down(click_count=clicks)
+        page.mouse.up(click_count=clicks)
+        expect(button(page, "Dbl 1")).to_be_visible()
+        settle(page)
+    page.keyboard.down("Control")
+    for _ in range(2):
+        page.keyboard.down("Enter")
+        expect(button(page, "Dbl 2")).to_be_visible()
+        settle(page)
+    page.keyboard.up("Enter")
+    page.keyboard.up("Control")
+    assert db.execute("MATCH (n:Dbl) RETURN count(n)").value() == 2
+    page.get_by_role("main").press("z")
+    expect(page.get_by_text("cannot be undone. It was: A statement in the console.")).to_be_visible()
+
+    run(page, f"CREATE (:First); {ENDLESS} CREATE (:Never); CREATE (:Last)")
+    until(page, lambda: "First" in db.execute("CALL db.labels()").column("label"))
+    button(page, "Dbl 2").click()
+    expect(page.get_by_text("A statement is still running.")).to_be_visible()
+    expect(editor(page)).to_contain_text("First")
+    editor(page).fill("RETURN 'next'")
+    button(page, "Cancel Esc").click()
+    expect(page.get_by_text("1 of 3 statements finished.")).to_be_visible()
+    expect(page.get_by_text("Result of CREATE (:First)")).to_be_visible()
+    expect(page.locator(".answer")).to_contain_text(["nodes created: 1"])
+    assert db.execute("CALL db.labels()").column("label") == ["Dbl", "First"]
+    axe(page)
+
+    button(page, "Save").click()
+    button(page, "Saved").click()
+    button(page, "Remove").click()
+    expect(page.get_by_role("button", name="RETURN 'next'")).to_be_hidden()
+    button(page, "Undo").click()
+    expect(page.get_by_role("button", name="RETURN 'next'")).to_be_visible()
+
+
+def test_an_export_follows_the_table_and_it_and_a_measurement_can_be_cancelled(db, window, axe) -> None:
+    db.execute("CREATE (:Item {size: 1, name: ''}), (:Item {size: 2})")
+    page = window("console")
+    # It is quick until the graph has a `Slow` node.
+    slow = f"COUNT {{ MATCH (s:Slow) {ENDLESS.replace('100000', 's.n')} RETURN a }}"
+    run(page, f"MATCH (n:Item) WHERE {slow} = 0 RETURN n ORDER BY n.size")
+    button(page, "Table").click()
+    page.get_by_label("Properties as columns").check()
+    with page.expect_download() as download:
+        button(page, "Export CSV").click()
+    rows = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines(), quoting=csv.QUOTE_STRINGS)
+    assert list(rows) == [{"n.size": 1, "n.name": ""}, {"n.size": 2, "n.name": None}]
+
+    db.execute("CREATE (:Slow {n: 100000})")
+    button(page, "Export JSON").click()
+    expect(page.get_by_text("Exporting 2 rows…")).to_be_visible()
+    axe(page)
+    button(page, "Cancel").click()
+    expect(page.get_by_text("The export was cancelled.")).to_be_visible()
+    button(page, "Plan").click()
+    button(page, "Run and measure").click()
+    button(page, "Cancel").click()
+    expect(button(page, "Run and measure")).to_be_visible()
+
+
+def test_a_drawing_outlives_other_tabs_and_hides_what_was_opened_from_a_neighbour(db, window) -> None:
+    db.execute("CREATE ({name: 'Ada'})-[:R]->({name: 'Bo'})-[:R]->({name: 'Cy'})")
+    page = window("console")
+    nodes = page.locator(".node")
+    run(page, "MATCH (n {name: 'Ada'}) RETURN n")
+    button(page, "Graph").click()
+    button(page, "Ada").press("Enter")
+    button(page, "Bo").press("Enter")
+    expect(nodes).to_have_count(3)
+    drag(page, button(page, "Bo"), 40, 40)
+    place = centre(button(page, "Bo"))
+    button(page, "Table").click()
+    expect(nodes.first).to_be_hidden()
+    page.evaluate("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
+    button(page, "Graph").click()
+    assert centre(button(page, "Bo")) == pytest.approx(place, abs=1)
+    button(page, "Ada").press("Space")
+    button(page, "Hide what it opened").click()
+    expect(nodes).to_have_text(["Ada"])
+
+
+def test_a_script_says_whether_it_has_written(db, ask) -> None:
+    for text, has_written in (
+        ("RETURN 1", False),
+        ("MATCH (n:Nobody) DELETE n", False),
+        ("EXPLAIN CREATE ROLE clerk", False),
+        ("USE system EXPLAIN CREATE ROLE clerk", False),
+        ("CREATE (n) RETURN 1 / 0", False),
+        ("CREATE INDEX FOR (n:Item) ON (n.size)", True),
+        ("CREATE (); RETURN oops", True),
+        ("UNWIND [1, 0] AS i CALL (i) { CREATE ({n: 1 / i}) } IN TRANSACTIONS OF 1 ROWS", True),
+        ("CALL memory.store('The ferry leaves at nine')", True),
+        ("CALL memory.recall('ferry')", False),
+    ):
+        assert ask("run", text).json()["may_have_written"] == has_written, text
+    assert ask("csv", "UNWIND [null, ''] AS v RETURN v").text() == '"v"\r\n\r\n""\r\n'
+
+
+def test_a_write_that_is_cancelled_after_its_commit_is_reported_as_done(ask, monkeypatch) -> None:
+    def cancelled() -> None:
+        raise Cancelled("The statement was cancelled.")
+
+    monkeypatch.setattr(console_results, "check_cancelled", cancelled)
+    answer = ask("run", "CREATE (n) RETURN n; RETURN 1").json()
+    assert [result["summary"]["counters"] for result in answer["results"]] == [{"nodes_created": 1}]
+    assert len(answer["problems"]) == 1

@@ -1,7 +1,6 @@
 """The drawing of a graph, handled with the mouse, fingers and the keyboard."""
 
 import math
-from collections.abc import Callable
 from itertools import combinations
 from urllib.parse import urlsplit
 from xml.etree import ElementTree
@@ -9,9 +8,8 @@ from xml.etree import ElementTree
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.window.console import button, centre, drag, editor, run
+from tests.window.console import button, centre, drag, editor, run, until
 
-FRAMES_MAX = 1_000
 PATHS = "MATCH p = ()-->() RETURN p"
 FILM = """
 CREATE (a:Person {name: 'Ada'})-[:ACTED {n: 1}]->(f:Film {name: 'Tide'}), (a)-[:WROTE {n: 2}]->(f),
@@ -25,15 +23,6 @@ _MIDDLES = """paths => paths.map(path => {
 
 def drawing(page: Page) -> Locator:
     return page.get_by_role("group", name="The result as a graph")
-
-
-def until(page: Page, condition: Callable[[], bool]) -> None:
-    """Let the page render until a condition holds."""
-    for _ in range(FRAMES_MAX):
-        if condition():
-            return
-        page.evaluate("new Promise(requestAnimationFrame)")
-    pytest.fail("The drawing did not change as expected.")
 
 
 def until_apart(page: Page, pixels: float) -> None:

@@ -173,7 +173,12 @@
     </button>
     {@render tools?.()}
   </div>
-  <div class="drawing" bind:clientWidth={scene.width} bind:clientHeight={scene.height}>
+  <!-- A hidden drawing has no size. It keeps its last one, so that its nodes keep their places. -->
+  <div
+    class="drawing"
+    bind:clientWidth={null, (width) => (scene.width = width || scene.width)}
+    bind:clientHeight={null, (height) => (scene.height = height || scene.height)}
+  >
     <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions (its buttons take the keys) -->
     <svg
       bind:this={svg}

@@ -3,22 +3,26 @@
   import { getAbortSignal, onMount, tick, untrack } from 'svelte';
   import { prefetchDrawing } from '../../graph/Graph.svelte';
   import { inBackground, type Failure } from '../../lib/api';
+  import { endUndoStack, say } from '../../lib/changes.svelte';
+  import { isRepeatedGesture } from '../../lib/gesture';
   import { keys } from '../../lib/keys.svelte';
+  import { live } from '../../lib/live.svelte';
   import { load } from '../../lib/load.svelte';
   import { holdsPassword } from '../../lib/passwords';
   import { go, route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
+  import { count } from '../../lib/words';
   import Answer from './Answer.svelte';
   import Diagram from './Diagram.svelte';
   import { Editor } from './editor';
   import { draft, history, isSame, saved } from './kept.svelte';
   import Library from './Library.svelte';
-  import { isGraph, run, schema, type Problem, type Query, type Result } from './requests';
+  import { cancel, isGraph, run, schema, type Outcome, type Problem, type Query } from './requests';
 
   const CHECK_AFTER_MS = 600;
   /** Longer links are cut by mail and chat programs. */
   const ADDRESS_CHARACTERS_MAX = 2000;
-  const CANCELLED = 'Cancelled. What was already committed stays.';
+  const UNKNOWN = 'Statements that had finished by then have committed. Check before you run them again.';
   /** The neighbours are for hubs that do not link to each other. The first limit bounds the work. */
   const OVERVIEW = `// The 45 best-connected of the first 100,000 nodes, each with a neighbour
 MATCH (hub) WITH hub LIMIT 100000
@@ -28,9 +32,9 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   let text = $state(draft.queries[0]?.text ?? '');
   let parameters = $state(draft.queries[0]?.parameters ?? '');
   let showsParameters = $state(!!draft.queries[0]?.parameters);
-  let answer = $state.raw<Query & { results: Result[]; problems: Problem[] }>();
+  let answer = $state.raw<Query & Outcome>();
   let checked = $state.raw<Query & { problems: Problem[] }>();
-  let running = $state.raw<AbortController>();
+  let running = $state.raw<{ id: string; connection: AbortController; isStopping?: boolean }>();
   let editor = $state.raw<Editor>();
   let diagram = $state<HTMLElement>();
   /** Whether the user has opened or closed the sidebar. Otherwise it gives way to a graph. */
@@ -48,7 +52,7 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
     editor = new Editor(host, { parameters: () => parameters, onchange: (typed) => (text = typed) });
     return () => {
       keepDraft();
-      running?.abort();
+      stop();
       editor?.destroy();
     };
   });
@@ -71,10 +75,7 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   // An address may ask for this one read. Any other statement waits for Run, since anybody can send a link.
   $effect(() => {
     if (!route.params.overview) return;
-    untrack(() => {
-      open({ text: OVERVIEW, parameters: '' });
-      start();
-    });
+    untrack(() => openAndStart({ text: OVERVIEW, parameters: '' }));
   });
   // A reload draws the overview again, until there is a draft to show instead.
   $effect(() => {
@@ -110,25 +111,52 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   async function start() {
     if (running || !text.trim()) return;
     const asked = query;
-    const { signal } = (running = new AbortController());
+    const id = crypto.getRandomValues(new Uint32Array(4)).join('-'); // plain remote HTTP has no randomUUID
+    running = { id, connection: new AbortController() };
+    const { signal } = running.connection;
     history.add(asked);
     if (text !== OVERVIEW && text.length + parameters.length <= ADDRESS_CHARACTERS_MAX) {
       go('console', '', { query: text, parameters }, true);
     }
     editor?.closeCompletion();
-    try {
-      answer = { ...asked, ...(await run(asked, signal)) };
-    } catch (error) {
-      const failure = error as Failure;
-      const message = signal.aborted ? CANCELLED : `${failure.message} ${failure.problem?.hint ?? ''}`;
-      answer = { ...asked, results: [], problems: [{ severity: signal.aborted ? 'info' : 'error', message }] };
-    }
+    const outcome = await run({ ...asked, id }, signal).catch((failure) => unanswered(failure, signal.aborted));
+    answer = { ...asked, ...outcome };
     running = undefined;
+    if (outcome.may_have_written) {
+      endUndoStack('A statement in the console.');
+      live.edits++;
+    }
   }
 
-  function onrun(text: string) {
-    open({ text, parameters });
+  /** Return the outcome of a script that was refused as a whole, or whose answer did not arrive. */
+  function unanswered(failure: Failure, isAborted: boolean): Outcome {
+    const isUnknown = isAborted || failure.status === 0 || failure.status >= 500;
+    const reasons = isAborted ? ['Cancelled.'] : [failure.message, failure.problem?.hint];
+    const message = [...reasons, isUnknown && UNKNOWN].filter(Boolean).join(' ');
+    const problem: Problem = { severity: isAborted ? 'info' : 'error', message };
+    return { results: [], problems: [problem], statements: 0, may_have_written: isUnknown };
+  }
+
+  /** Cancel the script, and keep its connection, on which the server tells what has finished. Hang up if that fails. */
+  async function stop() {
+    const script = running;
+    if (!script) return;
+    const isSecondTry = script.isStopping;
+    script.isStopping = true;
+    if (isSecondTry || !(await cancel(script.id))) script.connection.abort();
+  }
+
+  function openAndStart(other: Query) {
+    if (running) return say('A statement is still running. Wait for it, or cancel it.');
+    open(other);
     start();
+  }
+
+  /** Return a handler that does nothing on the second click of a double click, or while its key is held. */
+  const once = (action: () => unknown) => () => isRepeatedGesture() || action();
+
+  function onrun(text: string) {
+    if (!isRepeatedGesture()) openAndStart({ text, parameters });
   }
 
   /** Run a query of the sidebar, which stays open for the next. */
@@ -146,9 +174,10 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
   function onkeydown(event: KeyboardEvent) {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
       event.preventDefault();
-      start();
+      if (!isRepeatedGesture()) start();
     } else if (event.key === 'Escape' && !event.defaultPrevented) {
-      if (running) running.abort();
+      if (isRepeatedGesture()) return;
+      if (running) stop();
       else if (event.target === host) host.closest('main')?.focus();
     }
   }
@@ -187,7 +216,7 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
         {/if}
       </div>
       <div class="actions">
-        <button class="main" onclick={start}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
+        <button class="main" onclick={once(start)}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
         <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>
           Parameters
         </button>
@@ -197,20 +226,30 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
         <button class="quiet" aria-expanded={showsLibrary} onclick={() => (wantsLibrary = !showsLibrary)}>
           Sidebar
         </button>
-        {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+        {#if running}<button onclick={once(stop)}>Cancel <kbd>Esc</kbd></button>{/if}
         {#if isSecret}<small>This may hold a password, so the browser does not keep it.</small>{/if}
         {#if store.about?.writes}<small>Statements can change the graph, with no Undo.</small>{/if}
       </div>
     </div>
     {#if answer}
       {const notes = $derived(answer.problems.filter(({ severity }) => severity !== 'error'))}
+      {const finished = $derived(answer.results.length)}
+      {#if !isSame(answer, query)}
+        <p class="earlier">Result of <code>{`${answer.text} ${answer.parameters}`.slice(0, 300)}</code></p>
+      {/if}
       {@render list(answer.problems.filter(({ severity }) => severity === 'error'))}
       {#if notes.length > 2}<details class="problem lead">
           <summary>{notes.length} notes</summary>{@render list(notes)}
         </details>{:else}{@render list(notes)}{/if}
+      {#if answer.statements > 1 && finished < answer.statements}
+        <p class="problem note" role="status">
+          {finished} of {count(answer.statements, 'statement')} finished.
+          {#if finished}Each is shown below, and what it changed stays.{/if}
+        </p>
+      {/if}
       {#each answer.results as result (result)}
         <div class="answer">
-          {#if answer.results.length > 1 || !answer.text.trim().endsWith(result.text)}<code>
+          {#if answer.statements > 1}<code>
               {result.text.slice(0, 300)}
             </code>{/if}
           <Answer {result} parameters={answer.parameters} />
@@ -287,7 +326,7 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
     margin: 10px 0 0;
     overflow-wrap: anywhere;
   }
-  .answer:has(:global(.frame)) {
+  .answer:has(:global(.frame)):not(:has(:global([hidden] .frame))) {
     display: flex;
     flex: 1 0 auto;
     flex-direction: column;
@@ -300,8 +339,10 @@ RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
     margin-top: 16px;
     border-top: 1px solid var(--line);
   }
+  .earlier,
   .answer > code {
     display: block;
+    flex: none;
     padding-top: 8px;
     color: var(--faint);
     overflow: hidden;

@@ -4,22 +4,22 @@
   import { shorten } from '../../graph/captions';
   import Graph from '../../graph/Graph.svelte';
   import { count, figure } from '../../lib/words';
-  import { connect, mayReadElsewhere } from './connecting';
-  import { Exploration } from './exploration.svelte';
+  import { connect, readEndpoints } from './connecting';
+  import { Exploration, type Kind } from './exploration.svelte';
   import Frame from './Frame.svelte';
   import { captionKey } from './kept.svelte';
   import { painted } from './painting';
-  import type { Result, Texts } from './requests';
+  import { isStored, type Result, type Texts } from './requests';
   import Settings from './Settings.svelte';
 
   let { result }: { result: Result } = $props();
 
   const graph = $derived(result.graph);
-  const drawn = $derived(new Exploration(graph));
-  const canConnect = $derived(!mayReadElsewhere(result.text));
+  const drawn = $derived(new Exploration(result));
   // A statement that returns relationships has chosen them, as a shortest path does.
-  let connects = $derived(canConnect && !graph.total_edges);
+  let connects = $derived(!graph.total_edges);
   let connectionFailure = $state('');
+  let endpointFailure = $state('');
   /** What the panel shows. */
   let chosen = $state.raw<{ node?: string; edge?: string; settings?: boolean }>({});
   /** New nodes may land anywhere, so the panel then gets a place of its own until it closes. */
@@ -45,13 +45,24 @@
   const hasMoreRows = $derived(graph.rows < result.summary.rows);
   const isPartial = $derived(graph.nodes.length < graph.total_nodes || resultEdges < totalEdges);
   const isConnecting = $derived(connects && !drawn.connections && !connectionFailure);
+  const hasEndpoints = $derived(graph.nodes.some((node) => node.is_endpoint));
+  const isWaiting = $derived(isConnecting || (hasEndpoints && !drawn.endpoints && !endpointFailure));
+
+  $effect(() => {
+    if (!hasEndpoints) return;
+    const signal = getAbortSignal();
+    readEndpoints(result, signal).then(
+      (found) => (drawn.endpoints = found),
+      (error) => (endpointFailure = signal.aborted ? '' : error.message),
+    );
+  });
 
   $effect(() => {
     connectionFailure = '';
     drawn.connections = undefined;
     if (!connects || !graph.nodes.length) return;
     const signal = getAbortSignal();
-    connect(graph, signal).then(
+    connect(result, signal).then(
       (found) => (drawn.connections = found),
       (error) => (connectionFailure = signal.aborted ? '' : error.message),
     );
@@ -64,12 +75,13 @@
 
   function choose(id: string) {
     chosen = { node: id };
-    attempt(drawn.countRelationships(id));
+    if (isStored({ id })) attempt(drawn.countRelationships(id));
   }
 
-  function expand(...wanted: Parameters<Exploration['expand']>) {
+  function expand(id: string, kind?: Kind) {
+    if (!isStored({ id })) return;
     hasExpanded = true;
-    attempt(drawn.expand(...wanted));
+    attempt(drawn.expand(id, kind));
   }
 
   function clear() {
@@ -99,6 +111,14 @@
 
 {#if graph.nodes.length}
   {#if connectionFailure}<p class="error" role="alert">The nodes could not be connected. {connectionFailure}</p>{/if}
+  {#if endpointFailure}<p class="error" role="alert">The nodes could not be read. {endpointFailure}</p>{/if}
+  {#if result.source.database !== null || result.source.as_of !== null}
+    {const { database, as_of } = $derived(result.source)}
+    <p class="lead source">
+      Like the statement, the drawing reads the database {database ?? ''}
+      {as_of === null ? 'as it is now' : 'as it was then'}.
+    </p>
+  {/if}
   {#if isPartial || hasMoreRows || graph.is_clipped}
     <p class="lead drawn" role="status">
       {figure(graph.nodes.length)} of {graph.is_clipped || hasMoreRows ? 'at least' : ''}
@@ -114,8 +134,8 @@
       <!-- Placed nodes do not move, so they are placed only once their connections are known. -->
       <Graph
         label="The result as a graph"
-        nodes={isConnecting ? [] : painted(nodes, colourBy, sizeBy)}
-        edges={isConnecting ? [] : drawn.edges}
+        nodes={isWaiting ? [] : painted(nodes, colourBy, sizeBy)}
+        edges={isWaiting ? [] : drawn.edges}
         chosen={node?.id}
         chosenEdge={edge?.id}
         directed
@@ -126,7 +146,7 @@
       >
         {#snippet tools()}
           <span>
-            {#if isConnecting}<small>Connecting the nodes…</small>{/if}
+            {#if isWaiting}<small>Connecting the nodes…</small>{/if}
             {#if drawn.hidden.size}
               <button class="quiet" onclick={() => drawn.hidden.clear()}>
                 Show {figure(drawn.hidden.size)} hidden
@@ -151,7 +171,9 @@
       {const leaves = $derived(drawn.leavesOf(node.id))}
       <p>{node.group}</p>
       <p role="status">
-        {#if failure}{failure}{:else if degree !== undefined}{figure(shown)} of {count(degree, 'relationship')} shown{/if}
+        {#if !isStored(node)}This node is virtual. Only the result has it.{:else if failure}{failure}{:else if degree !== undefined}{figure(
+            shown,
+          )} of {count(degree, 'relationship')} shown{/if}
       </p>
       <div class="buttons">
         {#if shown < (degree ?? 0)}<button onclick={() => expand(node.id)}>Show more</button>{/if}
@@ -168,8 +190,10 @@
             {const drawnOfKind = $derived(drawn.edgesOfKind(node.id, kind).length)}
             <li>
               <button class="quiet" disabled={drawnOfKind >= kind.total} onclick={() => expand(node.id, kind)}>
-                <bdi>{shorten(kind.type)}</bdi>, {kind.isOutgoing ? 'outgoing' : 'incoming'}: {figure(drawnOfKind)} of
-                {figure(kind.total)}
+                <span>
+                  <bdi>{shorten(kind.type)}</bdi>, {kind.isOutgoing ? 'outgoing' : 'incoming'}: {figure(drawnOfKind)} of
+                  {figure(kind.total)}
+                </span>
               </button>
             </li>
           {/each}
@@ -180,9 +204,7 @@
       <p role="status">From {@render endpoint(edge.from)} to {@render endpoint(edge.to)}</p>
       {@render properties(edge)}
     {:else}
-      {#if canConnect}
-        <label><input type="checkbox" bind:checked={connects} /> Connect the result's nodes</label>
-      {/if}
+      <label><input type="checkbox" bind:checked={connects} /> Connect the result's nodes</label>
       <Settings {nodes} bind:colourBy bind:sizeBy />
     {/if}
   </Frame>
@@ -217,6 +239,7 @@
     font: 14px/1.4 var(--serif);
     white-space: pre-wrap;
   }
+  .source,
   .drawn {
     margin-bottom: 8px;
   }

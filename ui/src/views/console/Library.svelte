@@ -1,5 +1,7 @@
 <!-- @component Queries to start from: the graph's schema, the history and the saved ones. -->
 <script lang="ts">
+  import { say } from '../../lib/changes.svelte';
+  import { isRepeatedGesture } from '../../lib/gesture';
   import Icon from '../../lib/Icon.svelte';
   import { figure } from '../../lib/words';
   import { history, saved, type Kept } from './kept.svelte';
@@ -15,6 +17,13 @@
 
   const NAMES_MAX = 200;
   let tab = $state('Schema');
+
+  function remove(kept: Kept, query: Query) {
+    if (isRepeatedGesture()) return; // the next query has moved under the pointer
+    const place = kept.queries.indexOf(query);
+    kept.remove(query);
+    say('Removed the query.', ['Undo', () => kept.add(query, place) && say('The query is back.')]);
+  }
 </script>
 
 {#snippet group(title: string, entries: [string, number][], query: (name: string) => string)}
@@ -36,7 +45,7 @@
       <button class="quiet row" onclick={() => onopen(query)}>
         <code>{`${query.text}\n${query.parameters}`.slice(0, 300)}</code>
       </button>
-      <button class="quiet only" aria-label="Remove" onclick={() => kept.remove(query)}><Icon name="close" /></button>
+      <button class="quiet only" aria-label="Remove" onclick={() => remove(kept, query)}><Icon name="close" /></button>
     </div>
   {:else}
     <p class="none">{empty}</p>

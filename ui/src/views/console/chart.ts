@@ -16,10 +16,15 @@ export function measures({ columns, rows, graph }: Result): number[] {
 /** Return the positions of the columns that name a row: the first, and all others that hold no numbers. */
 export const names = ({ columns }: Result) => columns.flatMap(({ numeric }, i) => (i && numeric ? [] : [i]));
 
+/** Return a date's or a time's milliseconds. One without a zone counts as UTC, in which no hour is skipped. */
+function timeOf(text: string): number {
+  if (!/^\d{4}-\d\d(-\d\d|$)/.test(text)) return NaN;
+  return Date.parse(/T[\d:.]+$/.test(text) ? `${text}Z` : text.replace(/\[.*/, ''));
+}
+
 /** Return each row's place along a line, if the first column holds dates or numbers in order. */
 export function positions({ columns, rows }: Result): number[] | undefined {
-  const time = (text: string) => (/^\d{4}-\d\d(-\d\d|$)/.test(text) ? Date.parse(text.replace(/\[.*/, '')) : NaN);
-  const places = rows.map(([text]) => (columns[0].numeric ? Number(text ?? NaN) : time(text ?? '')));
+  const places = rows.map(([text]) => (columns[0].numeric ? Number(text ?? NaN) : timeOf(text ?? '')));
   const steps = new Set(places.slice(1).map((place, i) => Math.sign(place - places[i])));
   const isOrdered = places.every(Number.isFinite) && steps.size === 1 && !steps.has(0);
   return isOrdered && rows.length > (columns[0].numeric ? 12 : 2) ? places : undefined;

@@ -1,6 +1,6 @@
-// Find the relationships among nodes that a statement returned.
+// Read what a result's rows lack: the endpoints of its relationships, and the relationships among its nodes.
 
-import { results, type Elements } from './requests';
+import { isStored, readFrom, type Elements, type Result } from './requests';
 
 export interface Connections {
   edges: Elements['edges'];
@@ -12,14 +12,20 @@ export interface Connections {
 const EDGES_MAX = 3_000;
 const AMONG = 'MATCH (a)-[r]->(b) WHERE id(a) IN $ids AND id(b) IN $ids AND NOT id(r) IN $known';
 const SCRIPT = `${AMONG} RETURN count(r); ${AMONG} RETURN r LIMIT $limit`;
+const NODES = 'MATCH (n) WHERE id(n) IN $ids RETURN n';
 
-/** Whether a statement's nodes may be those of another database or time, whose relationships are not today's. */
-export const mayReadElsewhere = (statement: string) => /\b(USE|AS\s+OF)\s/i.test(statement);
+const idsOf = (elements: { id: string }[]) => `[${elements.filter(isStored).map(({ id }) => id)}]`;
 
 /** Return the relationships among a result's nodes that the result lacks, as far as the picture has room. */
-export async function connect({ nodes, edges }: Elements, signal: AbortSignal): Promise<Connections> {
-  const [ids, known] = [nodes, edges].map((elements) => elements.map(({ id }) => id));
-  const parameters = `{"ids": [${ids}], "known": [${known}], "limit": ${EDGES_MAX - edges.length}}`;
-  const [counted, listed] = await results({ text: SCRIPT, parameters }, signal);
+export async function connect({ graph: { nodes, edges }, source }: Result, signal: AbortSignal): Promise<Connections> {
+  const parameters = `{"ids": ${idsOf(nodes)}, "known": ${idsOf(edges)}, "limit": ${EDGES_MAX - edges.length}}`;
+  const [counted, listed] = await readFrom(source, { text: SCRIPT, parameters }, signal);
   return { edges: listed.graph.edges, total: Number(counted.rows[0][0]) };
+}
+
+/** Return the nodes of which a result has only the ids, with their labels and properties. */
+export async function readEndpoints({ graph, source }: Result, signal: AbortSignal): Promise<Elements['nodes']> {
+  const parameters = `{"ids": ${idsOf(graph.nodes.filter((node) => node.is_endpoint))}}`;
+  const [found] = await readFrom(source, { text: NODES, parameters }, signal);
+  return found.graph.nodes;
 }

@@ -3,7 +3,7 @@
 import { SvelteMap, SvelteSet } from 'svelte/reactivity';
 import { touches } from '../../graph/elements';
 import type { Connections } from './connecting';
-import { results, type Elements } from './requests';
+import { isStored, readFrom, type Elements, type Result, type Source } from './requests';
 
 /** Relationships that one expansion adds. */
 const STEP = 25;
@@ -28,22 +28,28 @@ const distinct = <T extends { id: string }>(items: T[]) => [...new Map(items.map
 
 export class Exploration {
   connections = $state.raw<Connections>();
+  /** The nodes of which the result has only the ids, once they are read. */
+  endpoints = $state.raw<Elements['nodes']>();
   readonly hidden = new SvelteSet<string>();
   /** The relationships in the database, for the nodes that were chosen. */
   readonly kinds = new SvelteMap<string, Kind[]>();
 
   #result: Elements;
+  /** All reads go there, since an id means another element in another database or at another time. */
+  #source: Source;
   #expansions = $state.raw<(Elements & { by: string })[]>([]);
 
-  constructor(result: Elements) {
-    this.#result = result;
+  constructor({ graph, source }: Result) {
+    this.#result = graph;
+    this.#source = source;
   }
 
   readonly nodes = $derived.by(() => {
-    const returned = new Map(this.#result.nodes.map((node) => [node.id, node]));
+    const own = distinct([...this.#result.nodes, ...(this.endpoints ?? [])]);
+    const returned = new Map(own.map((node) => [node.id, node]));
     // Neighbours take the caption of the result's nodes with their labels.
-    const groupKeys = new Map(this.#result.nodes.map(({ group, key }) => [group, key]));
-    return distinct([this.#result, ...this.#expansions].flatMap((part) => part.nodes))
+    const groupKeys = new Map(own.map(({ group, key }) => [group, key]));
+    return distinct([...own, ...this.#expansions.flatMap((part) => part.nodes)])
       .filter(({ id }) => !this.hidden.has(id))
       .map((node) => {
         const first = returned.get(node.id);
@@ -56,14 +62,15 @@ export class Exploration {
     return distinct(all).filter(({ from, to }) => !this.hidden.has(from) && !this.hidden.has(to));
   });
 
-  edgesOf = (id: string) => this.edges.filter((edge) => touches(edge, id));
+  /** Return the stored relationships of a node that are drawn. */
+  edgesOf = (id: string) => this.edges.filter((edge) => touches(edge, id) && isStored(edge));
   edgesOfKind = (id: string, { type, isOutgoing }: Kind) =>
     this.edgesOf(id).filter(({ label, from }) => label === type && (from === id) === isOutgoing);
   isExpanded = (id: string) => this.#expansions.some(({ by }) => by === id);
 
   /** Return the neighbours that are drawn with no other node than this one. */
   leavesOf(id: string): string[] {
-    const leaves = new Set(this.edgesOf(id).flatMap(({ from, to }) => [from, to]));
+    const leaves = new Set(this.edges.filter((edge) => touches(edge, id)).flatMap(({ from, to }) => [from, to]));
     leaves.delete(id);
     for (const edge of this.edges) {
       if (touches(edge, id)) continue;
@@ -74,7 +81,7 @@ export class Exploration {
   }
 
   async countRelationships(id: string) {
-    const [{ rows }] = await results({ text: KINDS, parameters: `{"id": ${id}}` });
+    const [{ rows }] = await readFrom(this.#source, { text: KINDS, parameters: `{"id": ${id}}` });
     if (!rows.length) throw new Error('This node no longer exists.');
     const kinds = rows.map(([type, side, total]) => ({
       type: type!,
@@ -92,13 +99,22 @@ export class Exploration {
     if (this.nodes.length >= NODES_MAX) throw new Error('The picture is full. Hide something to see more.');
     const shown = this.edgesOf(id).map((edge) => edge.id);
     const only = `"type": ${JSON.stringify(kind?.type ?? null)}, "isOutgoing": ${kind?.isOutgoing ?? null}`;
-    const [{ graph }] = await results({ text: NEIGHBOURS, parameters: `{"id": ${id}, "shown": [${shown}], ${only}}` });
+    const parameters = `{"id": ${id}, "shown": [${shown}], ${only}}`;
+    const [{ graph }] = await readFrom(this.#source, { text: NEIGHBOURS, parameters });
     for (const node of graph.nodes) this.hidden.delete(node.id);
     if (graph.edges.length) this.#expansions = [...this.#expansions, { ...graph, by: id }];
   }
 
+  /** Remove what a node has opened, and what was opened from there. */
   collapse(id: string) {
-    this.#expansions = this.#expansions.filter(({ by }) => by !== id);
+    const others = this.#expansions.filter(({ by }) => by !== id);
+    const reached = new Set(this.#result.nodes.map((node) => node.id));
+    // A loop over a set also visits the items that are added meanwhile.
+    for (const opener of reached) {
+      const opened = others.filter(({ by }) => by === opener).flatMap((part) => part.nodes);
+      for (const node of opened) reached.add(node.id);
+    }
+    this.#expansions = others.filter(({ by }) => reached.has(by));
   }
 
   hide(ids: string[]) {

@@ -23,9 +23,11 @@ export class Kept {
     read();
   }
 
-  add(query: Query) {
-    if (holdsPassword(query)) return;
-    this.#write([query, ...this.queries.filter((other) => !isSame(other, query))].slice(0, this.limit));
+  /** Put a query at a place in the list, by default first. Return whether it is kept. */
+  add(query: Query, place = 0): boolean {
+    if (holdsPassword(query)) return false;
+    const others = this.queries.filter((other) => !isSame(other, query));
+    return this.#write(others.toSpliced(place, 0, query).slice(0, this.limit));
   }
 
   /** Keep only this query, or none if it must not be kept. */
@@ -37,12 +39,14 @@ export class Kept {
     this.#write(this.queries.filter((other) => !isSame(other, query)));
   }
 
-  #write(queries: Query[]) {
+  #write(queries: Query[]): boolean {
     try {
       this.storage.setItem(this.#key, JSON.stringify(queries));
       this.queries = queries;
+      return true;
     } catch {
       say('The browser has no room to keep this query. Remove some from the history.');
+      return false;
     }
   }
 }

@@ -1,13 +1,24 @@
 // The console's requests, which server/http/console.py answers.
 
 import type { GraphEdge, GraphNode } from '../../graph/elements';
-import { post } from '../../lib/api';
+import { databasePath } from '../../lib/account';
+import { post, send } from '../../lib/api';
 import { saveFile } from '../../lib/files';
 
 export interface Query {
   text: string;
   parameters: string;
   mode?: 'EXPLAIN' | 'PROFILE';
+  /** A random name, by which `cancel` finds the script. */
+  id?: string;
+}
+
+/** What a statement has read. */
+export interface Source {
+  /** The name in its USE, or null for the page's database. */
+  database: string | null;
+  /** The log position of its AS OF, or null for the present. */
+  as_of: number | null;
 }
 
 export interface Place {
@@ -32,6 +43,8 @@ export interface Elements {
     key: string | null;
     properties: [key: string, literal: string, caption: string][];
     texts: Texts;
+    /** Whether the result has only its id, as the endpoint of a relationship. */
+    is_endpoint: boolean;
     /** The numbers of the first row whose first node it is. */
     columns: Record<string, string>;
   })[];
@@ -44,6 +57,9 @@ export interface Elements {
   /** Whether a long list was cut, whose further elements are not counted. */
   is_clipped: boolean;
 }
+
+/** Whether an element is in the database. A virtual one, as from `db.schema.visualization()`, has a negative id. */
+export const isStored = ({ id }: { id: string }) => !id.startsWith('-');
 
 export interface Operator {
   operator: string;
@@ -65,6 +81,10 @@ export interface Rows {
 export interface Result extends Rows {
   /** The statement. */
   text: string;
+  source: Source;
+  /** Whether it was only planned. */
+  is_explained: boolean;
+  has_written: boolean;
   /** The same rows with a column for each property, if a column holds nodes or relationships. */
   by_property: Rows | null;
   graph: Elements;
@@ -75,6 +95,17 @@ export interface Result extends Rows {
     counters: Record<string, number>;
     plan_tree?: Operator;
   };
+}
+
+/** What has become of a script. */
+export interface Outcome {
+  /** Those of the statements that finished, which are the first ones. */
+  results: Result[];
+  problems: Problem[];
+  /** How many the script has. */
+  statements: number;
+  /** Also true if a statement has failed after some batches, or with an unknown outcome. */
+  may_have_written: boolean;
 }
 
 /** Whether a result is best shown as a graph. A single node is easier to read in the table. */
@@ -99,22 +130,32 @@ const action =
   async (query?: Query, signal?: AbortSignal): Promise<Answer> =>
     JSON.parse(await post(`console/${name}`, JSON.stringify(query ?? {}), signal));
 
-export const run = action<{ results: Result[]; problems: Problem[] }>('run');
+export const run = action<Outcome>('run');
 export const complete = action<{ from: number; words: string[] }>('complete');
 export const diagram = action<Diagram>('diagram');
 export const schema = action<Names>('schema');
 
-/** Run a script like `run`, but throw if a statement fails. */
-export async function results(query: Query, signal?: AbortSignal): Promise<Result[]> {
-  const answer = await run(query, signal);
-  const error = answer.problems.find(({ severity }) => severity === 'error');
+/** Stop a script, whose answer then tells how far it got. Return false if the server could not be told. */
+export const cancel = (id: string): Promise<boolean> =>
+  send(`api/console/run?id=${id}`, { method: 'DELETE' }).then(JSON.parse, () => false);
+
+/** Return a script's results, or throw if a statement has failed. */
+export function resultsOf({ results, problems }: Outcome): Result[] {
+  const error = problems.find(({ severity }) => severity === 'error');
   if (error) throw new Error(error.message);
-  return answer.results;
+  return results;
+}
+
+/** Run a script on the database and the state that an earlier statement has read. Throws if a statement fails. */
+export async function readFrom({ database, as_of }: Source, query: Query, signal?: AbortSignal): Promise<Result[]> {
+  const root = database === null ? '' : databasePath(database);
+  const url = `${root}api/console/run${as_of === null ? '' : `?as_of=${as_of}`}`;
+  return resultsOf(JSON.parse(await send(url, { method: 'POST', body: JSON.stringify(query), signal })));
 }
 
 /** Run a reading statement again, and download all its rows. */
-export async function download(query: Query, format: string): Promise<void> {
-  const text = await post(`console/${format}`, JSON.stringify(query));
+export async function download(query: Query & { by_property: boolean }, format: string, signal: AbortSignal) {
+  const text = await post(`console/${format}`, JSON.stringify(query), signal);
   const mark = format === 'csv' ? '\ufeff' : ''; // spreadsheets recognise UTF-8 by it
   saveFile(`result.${format}`, mark + text);
 }
