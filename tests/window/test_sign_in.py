@@ -192,11 +192,22 @@ def test_the_link_of_a_server_without_databases_leads_to_a_first_one(tmp_path, c
         expect(page.get_by_role("alert")).to_contain_text("not a valid name")
         axe(page)
         page.get_by_label("New database").fill("shop")
-        button(page, "Create").click()
+        created = []
+        page.on("request", lambda request: "/db/system/" in request.url and created.append(request))
+        button(page, "Create").evaluate("create => { create.click(); create.click() }")
         expect(button(page, "Database shop")).to_be_visible()
         expect(page.get_by_role("banner")).to_contain_text("Signed in as Owner")
+        assert len(created) == 1
+        page.clock.install()
         served.request("POST", "/query", {"query": "DROP DATABASE shop"}, {"Authorization": f"Bearer {token}"})
         expect(page.get_by_text("This database no longer exists.")).to_be_visible()
+        page.evaluate(
+            "() => { const send = fetch; window.asked = []; fetch = (...a) => (asked.push(a[0]), send(...a)) }"
+        )
+        page.clock.run_for(10_000)
+        assert "feed" not in page.evaluate("asked.join()")
+        with page.expect_request("**/api/feed*"):
+            page.keyboard.press("Shift")
         page.reload()
         expect(page.get_by_role("alert")).to_contain_text("There is no database `shop`.")
 

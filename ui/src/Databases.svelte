@@ -1,7 +1,8 @@
 <!-- @component Links to the databases that the user may open. An administrator can create one. -->
 <script lang="ts">
   import { account, databasePath } from './lib/account';
-  import { get, send, type Failure } from './lib/api';
+  import { get, send } from './lib/api';
+  import { write } from './lib/changes.svelte';
   import Loading from './lib/Loading.svelte';
   import { figure } from './lib/words';
 
@@ -17,17 +18,19 @@
   let name = $state('');
   let problem = $state('');
 
-  async function create(event: SubmitEvent) {
-    event.preventDefault();
+  async function create() {
+    problem = '';
+    const created = name.toLowerCase();
     const body = JSON.stringify({ text: 'CREATE DATABASE $name', parameters: JSON.stringify({ name }) });
-    try {
-      // This page's own database may not exist.
-      const answer = await send(`${databasePath('system')}api/console/run`, { method: 'POST', body });
-      problem = JSON.parse(answer).problems[0]?.message ?? '';
-    } catch (error) {
-      problem = (error as Failure).message;
-    }
-    if (!problem) location.assign(databasePath(name.toLowerCase()) + hash);
+    // This page's own database may not exist.
+    const answer = await send(`${databasePath('system')}api/console/run`, { method: 'POST', body });
+    problem = JSON.parse(answer).problems[0]?.message ?? '';
+    if (!problem) location.assign(databasePath(created) + hash);
+  }
+
+  function onsubmit(event: SubmitEvent) {
+    event.preventDefault();
+    write(create, (failure) => (problem = failure.message));
   }
 </script>
 
@@ -50,7 +53,7 @@
   </nav>
   {#if found.length > SHOWN_MAX}<p class="none">And {figure(found.length - SHOWN_MAX)} more.</p>{/if}
   {#if account.administers}
-    <form class="fields" onsubmit={create}>
+    <form class="fields" {onsubmit}>
       <label>New database <input required autocapitalize="none" autocomplete="off" bind:value={name} /></label>
       <button>Create</button>
     </form>

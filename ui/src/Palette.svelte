@@ -38,7 +38,7 @@
     const step = { ArrowDown: 1, ArrowUp: found.length - 1 }[event.key];
     if (event.isComposing || (!step && event.key !== 'Enter')) return;
     event.preventDefault();
-    if (!step) return run(found[place]);
+    if (!step) return event.repeat || run(found[place]); // a held Enter has opened the dialog
     place = (place + step) % found.length;
     document.getElementById(`command-${place}`)?.scrollIntoView({ block: 'nearest' });
   }

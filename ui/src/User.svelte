@@ -2,9 +2,11 @@
 <script lang="ts">
   import { account, signOut } from './lib/account';
   import { say } from './lib/changes.svelte';
+  import { isRepeatedGesture } from './lib/gesture';
   import Icon from './lib/Icon.svelte';
 
   async function onclick() {
+    if (isRepeatedGesture()) return;
     if (!(await signOut())) say('MemoraDB does not answer, so you are still signed in.');
   }
 </script>

@@ -43,7 +43,20 @@ export async function follow(): Promise<never> {
       await new Promise((shows) => document.addEventListener('visibilitychange', shows, { once: true }));
     await (navigator.locks?.request(location.pathname, takeTurn) ?? takeTurn()); // plain remote HTTP has no locks
     if (live.connection !== 'open') await new Promise((retry) => setTimeout(retry, RETRY_MS));
+    // A refusal lasts until somebody signs in, grants access or restores the database, which may be never.
+    if (live.connection !== 'open' && live.connection !== 'lost') await untilUsed();
   }
+}
+
+/** Wait until the user comes back to this page or works with it. */
+async function untilUsed(): Promise<void> {
+  const listening = new AbortController();
+  await new Promise((resolve) => {
+    for (const type of ['focus', 'visibilitychange', 'pointerdown', 'keydown']) {
+      addEventListener(type, resolve, { capture: true, signal: listening.signal });
+    }
+  });
+  listening.abort();
 }
 
 async function ask(): Promise<News> {
