@@ -34,7 +34,10 @@ class Choice:
         if self.centre is None:
             return self._each_once(keys)
         mentioned = self._occurring([key for key in self._words if key in members.declared])
-        keys = self._each_once([*keys, *mentioned])
+        # A name can be on the whole map although the centre's memories use it only once.
+        names = self._occurring([key for key, word in self._words.items() if word.is_name])
+        recurring = [key for key in names if len(members.of(key)) > 1]
+        keys = self._each_once([*keys, *mentioned, *recurring])
         nearest = sorted(keys[:COMPARED_MAX], key=self._closeness, reverse=True)
         return nearest + keys[COMPARED_MAX:]
 

@@ -7,6 +7,11 @@ from contextlib import contextmanager
 
 from playwright.sync_api import Browser, ConsoleMessage, Page, sync_playwright
 
+import memoradb
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.owner_token import ensure_token
+from tests.ports import free_port
 from ui.build import UI
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
@@ -19,6 +24,14 @@ _VIOLATIONS = """async options => (await axe.run({resultTypes: ['violations'], .
 def chromium() -> Iterator[Browser]:
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=CHROMIUM, args=["--disable-gpu"])
+
+
+@contextmanager
+def served(db: memoradb.Database) -> Iterator[str]:
+    """Serve a database, and yield the link to its window."""
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
+    with running(db, config):
+        yield f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}"
 
 
 def watch(page: Page, errors: list[str]) -> None:

@@ -9,11 +9,7 @@ import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 import memoradb
-from memoradb.server.app import running
-from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
-from tests.ports import free_port
-from tests.window.browser import CHROMIUM, chromium, violations, watch
+from tests.window.browser import CHROMIUM, chromium, served, violations, watch
 from ui import build
 
 expect.set_options(timeout=60_000)  # only a failure waits so long
@@ -45,9 +41,8 @@ def db(tmp_path: Path) -> Iterator[memoradb.Database]:
 @pytest.fixture
 def link(db: memoradb.Database) -> Iterator[str]:
     """The link to the window of a server on ``db``."""
-    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
-    with running(db, config):
-        yield f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}"
+    with served(db) as found:
+        yield found
 
 
 @pytest.fixture

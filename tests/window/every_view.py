@@ -10,11 +10,7 @@ from urllib.parse import quote, urlsplit
 from playwright.sync_api import Page, expect
 
 import memoradb
-from memoradb.server.app import running
-from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
-from tests.ports import free_port
-from tests.window.browser import chromium, settle, violations, watch
+from tests.window.browser import chromium, served, settle, violations, watch
 from ui import build
 
 WIDTHS = (390, 1440)
@@ -139,10 +135,9 @@ def walk(page: Page, db: memoradb.Database) -> dict[str, list[str]]:
 def main(store: str) -> int:
     build.build()
     expect.set_options(timeout=60_000)
-    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
-    with memoradb.open(store) as db, running(db, config), chromium() as browser:
+    with memoradb.open(store) as db, served(db) as link, chromium() as browser:
         page = browser.new_page()
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_token(db.storage.path)}")
+        page.goto(link)
         faults = walk(page, db)
         print(f"{db.memory.statistics().memories:,} memories, {len(faults)} stops")
     for stop, found in faults.items():

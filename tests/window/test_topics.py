@@ -35,3 +35,16 @@ def test_a_circle_its_list_and_the_search_agree_and_a_line_shows_what_is_shared(
     page.get_by_role("searchbox").fill("ingri")
     page.keyboard.press("Enter")
     expect(panel).to_contain_text("26 memories · 1 said by Ingrid · 1 tagged")
+
+
+def test_exploring_keeps_a_line_of_the_map_and_hides_what_a_neighbour_opened(db, window):
+    for text in ("My sister Ingrid lives in Lisbon", "I call Ingrid on Sundays", "I fly to Lisbon with Pedro"):
+        db.memory.store(text)
+    db.memory.store("I met Pedro at work")
+    page = window("concepts/Ingrid")
+    nodes = page.locator(".node")
+    page.get_by_role("button", name="Lisbon, 2 memories", exact=True).press("Enter")
+    expect(nodes).to_have_count(3)
+    page.get_by_role("button", name="Ingrid, 2 memories", exact=True).press("Enter")
+    page.keyboard.press("h")
+    expect(nodes).to_have_count(1)

@@ -101,9 +101,9 @@
   <Menu {view} {waitingIn} onhelp={() => help.open()} />
   <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0 || changes.isBusy} {@attach keepsScroll('main')}>
     {#await view.load()}<Loading />{:then loaded}
-<!-- Dates need the store's zone. -->
-{#if store.about || about.error}<loaded.default />{:else}<Loading />{/if}
-{:catch}{@render failure()}{/await}
+      <!-- Dates need the store's zone. -->
+      {#if store.about || about.error}<loaded.default />{:else}<Loading />{/if}
+    {:catch}{@render failure()}{/await}
   </main>
 </div>
 <Toast />

@@ -94,7 +94,7 @@ export type Summary = string | { text: string; name: string };
 export function change<Name extends Operation>(
   operation: Name,
   inputs: object,
-  summary: Summary | ((answer: Answer<Name>) => Summary),
+  summary: Summary | ((answer: Answer<Name>) => Summary | Promise<Summary>),
   onfailure = sayFailure,
 ): Promise<Answer<Name> | undefined> {
   return write(async () => {
@@ -102,7 +102,7 @@ export function change<Name extends Operation>(
     // An operation that returns a list has the number in each row.
     const rows = [answer, ...Object.values(answer).flat()] as (Row | undefined)[];
     const transaction = rows.find((row) => row?.transaction)?.transaction;
-    const worded = typeof summary === 'function' ? summary(answer) : summary;
+    const worded = typeof summary === 'function' ? await summary(answer) : summary;
     const { text, name } = typeof worded === 'string' ? { text: worded, name: worded } : worded;
     const notes = new Set(rows.map((row) => row?.note).filter(Boolean));
     say([text, ...(WITH_NOTES.includes(operation) ? [...notes].slice(0, NOTES_MAX) : [])].join(' '));

@@ -18,10 +18,20 @@
   const near = load(() => askTopics({ near: chosen, limit: limits.get(chosen) ?? STEP }));
 
   $effect(() => {
-    if (near.value?.centre) opened.set(near.value.centre.name, near.value);
+    if (near.value?.centre) opened.set(near.value.centre.name.toLowerCase(), near.value);
   });
 
-  const grown = $derived(graphOf([...opened.values()]));
+  /** The answers that lead on from the first topic. Hiding a topic's neighbours also hides what they opened. */
+  const reached = $derived.by(() => {
+    const [first] = opened.keys();
+    const names = new Set([first, near.value?.centre?.name.toLowerCase()]);
+    // A loop over a set also visits the items that are added meanwhile.
+    for (const name of names) {
+      for (const topic of opened.get(name!)?.topics ?? []) names.add(topic.name.toLowerCase());
+    }
+    return [...opened].filter(([name]) => names.has(name)).map(([, answer]) => answer);
+  });
+  const grown = $derived(graphOf(reached));
   const shown = $derived(near.value?.topics?.length ?? 0);
   const hidden = $derived((near.value?.total ?? 0) - shown);
 

@@ -16,12 +16,14 @@
   if (!draft.content) Object.assign(draft, { topics: '', isPinned: false, place: placeOfPage() });
   if (store.dialog === 'pin') draft.isPinned = true;
 
-  async function outcome({ id, status, masked }: Answer<'store'>): Promise<string> {
+  async function outcome({ id, status, masked, transaction }: Answer<'store'>): Promise<string> {
     if (status === 'rejected') return 'Not stored: it was removed as wrong before.';
     const secrets = masked ? ', with [secret] in place of what looked like one' : '';
     if (status === 'pending') return `Stored${secrets}. It waits for your approval.`;
     if (status !== 'reinforced') return `Stored${draft.isPinned ? ' and pinned' : ''}${secrets}.`;
-    const known = 'That was stored before, and is in use.';
+    const [latest] = (await call('history', { id, limit: 1 })).revisions ?? [];
+    const isRevived = latest?.transaction === transaction && latest?.after?.status === 'active';
+    const known = isRevived ? 'That had been removed as outdated, and is in use again.' : 'That was stored already.';
     if (!draft.isPinned) return known;
     const { pinned } = await call('get', { id });
     return `${known} ${pinned ? 'It is pinned.' : 'It is locked, so it was not pinned.'}`;
