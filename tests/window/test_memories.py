@@ -167,7 +167,7 @@ def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, windo
     page.unroute("**/memory/inspect")
     expect(page.get_by_role("link", name=f"Review {db.memory.review().total + 1} waiting")).to_be_visible()
     page.get_by_role("button", name="Leave out").click()
-    expect(page.get_by_text("The briefing is empty")).to_be_visible()
+    expect(page.get_by_text("The briefing has no memories")).to_be_visible()
     page.get_by_role("button", name="New line").click()
     page.get_by_role("textbox", name="text").fill("Call me Ada")
     page.get_by_role("button", name="Store").click()

@@ -113,8 +113,7 @@ def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> 
     expect(page.locator("pre")).to_contain_text("made-up person")
     assert db.memory.briefing().text == ""
     page.get_by_role("link", name="Memories", exact=True).click()
-    page.get_by_role("button", name="Remove all").click()
-    page.get_by_role("button", name="Erase for good").click()
+    page.get_by_role("button", name="Erase every trace").click()
     page.get_by_role("button", name="Erase, with no undo").click()
     expect(page.get_by_role("heading", name="Erased")).to_be_visible()
     assert db.memory.browse(state="all").total == 0

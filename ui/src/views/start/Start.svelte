@@ -14,7 +14,7 @@
       endUndoStack('Loaded the sample.');
       go('memories', '', { space });
       // One of its memories is locked, which only an erasure passes.
-      say('The sample is in a space of its own. To get rid of it, choose “Remove all” and then “Erase for good”.');
+      say('The sample is in a space of its own. To get rid of it, choose “Erase every trace” in that space.');
     } finally {
       isLoading = false;
     }
