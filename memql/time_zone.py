@@ -38,6 +38,11 @@ def zone_of(view: GraphView, initial: str | None) -> str | None:
     return initial
 
 
+def read_zone(execute: Callable[..., Any]) -> str:
+    """Return the name of the zone of the store that ``execute`` runs statements in. That needs a right."""
+    return execute(_GET).value()
+
+
 def set_zone(execute: Callable[..., Any], name: str) -> None:
     """Change the zone of the store that ``execute`` runs statements in, unless it has that one.
 

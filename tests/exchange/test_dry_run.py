@@ -96,3 +96,10 @@ def test_an_upload_that_is_unlike_its_namesake_names_that_source(db, tmp_path):
 def test_the_web_ui_words_every_step_of_advice():
     words = (UI / "src/views/start/advice.ts").read_text("utf-8").partition("const WORDS")[2]
     assert set(re.findall(r"^  (\w+): ", words, re.MULTILINE)) == set(Step)
+
+
+def test_a_preview_has_its_times_in_the_zone_of_the_store(tmp_path):
+    (tmp_path / "chat.jsonl").write_text('{"content": "Tea at five", "at": "2025-03-20T23:30:00Z"}')
+    with memoradb.open(None, timezone="Asia/Tokyo") as db:
+        preview = import_source(db, tmp_path / "chat.jsonl", dry_run=True).preview
+    assert f"{preview.samples[0].at:%d %H:%M}" == "21 08:30"

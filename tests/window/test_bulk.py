@@ -195,3 +195,20 @@ def test_the_list_keeps_its_place_and_leaves_a_page_that_has_become_empty(db, wi
     page.keyboard.type("ro")
     expect(page.get_by_text("101 to 150 of 150")).to_be_visible()
     page.get_by_label("Previous page").click(timeout=2_000)  # the message does not cover it
+
+
+def test_keys_belong_to_the_selection_and_each_press_counts(db, window):
+    ids = [db.memory.store(f"Hike {number}").id for number in range(5)]
+    page = window(f"memories/{ids[4]}")
+    expect(page.get_by_role("article")).to_contain_text("1 of 5")
+    page.keyboard.type("xjxjw")
+    expect(page.get_by_role("dialog", name="Why remove 2 memories?")).to_contain_text("Hike 3")
+    page.evaluate("location.hash = '#/sources'")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+
+    page.go_back()
+    expect(page.get_by_role("article")).to_contain_text("3 of 5")
+    page.keyboard.type("pjpjpzz")
+    settle(page)
+    expect(page.get_by_role("status")).to_contain_text("Undone: Pinned: “Hike 1”")
+    assert [memory.content for memory in db.memory.browse(state="pinned").memories] == ["Hike 2"]

@@ -29,6 +29,9 @@
     color: var(--paper);
     border-radius: 8px;
   }
+  :global(body:has(.selection)) p {
+    inset: 56px 12px auto; /* the buttons for a selection are at the bottom */
+  }
   span {
     padding: 0 8px;
     overflow-wrap: anywhere;

@@ -24,6 +24,7 @@ from memoradb.core.errors import (
     ConfigurationError,
     ConstraintError,
     LimitError,
+    MemoraDBError,
     TypeMismatch,
 )
 from memoradb.core.heap import give_back_freed_memory
@@ -34,6 +35,7 @@ from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.masking import mask_inputs
 from memoradb.memory.operations.transfer import adopt, enlist, restore, restore_marks
 from memoradb.memory.transfer.declarations import IDENTITY, Document, Imported, Links, Node, identity
+from memoradb.memql.time_zone import read_zone
 
 from . import json_lines
 from .advice import Advice, Step
@@ -108,6 +110,8 @@ def destination(db: HasMemory, report: Report, *, is_dry_run: bool) -> Iterator[
     if begin is None:
         raise ArgumentError("A dry run needs a transaction of its own.", hint="Pass the database.")
     report.preview = Summary()
+    with suppress(MemoraDBError):  # a caller who may not read the settings gets the times as the file has them
+        report.preview.zone = read_zone(db.execute)
     transaction = begin()
     try:
         yield transaction

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from msgspec import Struct, field
 
+from memoradb.core import calendar
 from memoradb.memory.model.masking import mask_inputs
 
 SAMPLES_MAX: Final = 8
@@ -36,6 +37,8 @@ class Summary(Struct):
     spaces: Counter[str] = field(default_factory=Counter[str])
     samples: list[Sample] = []
     """Spread evenly over the input."""
+    zone: str | None = None
+    """The store's zone, in which the times are given."""
 
     def add(self, item: Mapping[str, Any], place: str, *, keep_secrets: bool) -> None:
         """Count an item, and keep it if it is due as a sample."""
@@ -48,6 +51,8 @@ class Summary(Struct):
             with suppress(ValueError):
                 at = datetime.fromisoformat(at)
         if isinstance(at, datetime):
+            if at.tzinfo and self.zone:
+                at = at.astimezone(calendar.zone(self.zone))
             self.first = min(self.first or at, at, key=_as_written)
             self.last = max(self.last or at, at, key=_as_written)
         else:

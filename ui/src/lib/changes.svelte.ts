@@ -1,7 +1,7 @@
 // The one way to run a change. It happens once for each gesture, says what it did, and can be undone.
 
 import { call, type Answer, type Failure, type Operation } from './api';
-import { isRepeatedGesture, usedControl } from './gesture';
+import { isRepeatedGesture, renewControl, usedControl } from './gesture';
 import { live } from './live.svelte';
 import { whenLoaded } from './load.svelte';
 
@@ -116,6 +116,7 @@ export function change<Name extends Operation>(
 
 /** Take back a change, by default this tab's latest, and name it. */
 export async function undo(chosen?: Change): Promise<void> {
+  if (!chosen) renewControl(); // each press takes back one more
   await write(async () => {
     const undone = chosen ?? changes.stack.at(-1); // read here, since a change may have been under way
     if (!undone) say('There is nothing to undo.');

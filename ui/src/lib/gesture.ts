@@ -1,23 +1,36 @@
 // Tells a new gesture from the continuation of one: the second click of a double click, or a key that is held.
 
 let isRepeated = false;
-let control: EventTarget | string | null = null;
+let control: unknown;
+let lastKey = '';
 
 /** Whether the event being handled only continues a gesture. It may land on a control that the user has not seen. */
 export const isRepeatedGesture = () => isRepeated;
 
-/** The element or the name of the key that the user has used last. */
+/** What the user has used last: an element, or an object that stands for one key until another is pressed. */
 export const usedControl = () => control;
 
-function onclick({ detail: clicks, target }: MouseEvent): void {
-  control = (target as Element).closest?.('button, input') ?? target;
+/** Let the current key count as a control of its own, so that it is obeyed each time it is pressed. */
+export const renewControl = () => (control = {});
+
+function onclick(event: MouseEvent): void {
+  const { detail: clicks, target } = event;
+  const clicked = (target as Element).closest?.('button, input') ?? target;
+  if (clicks > 1 && clicked instanceof HTMLButtonElement && clicked !== control) {
+    // The first click has put another button under the pointer.
+    event.preventDefault();
+    return event.stopPropagation();
+  }
+  lastKey = '';
+  control = clicked;
   if (!clicks) return; // it comes from a key, whose own event has just been seen
   isRepeated = clicks > 1;
   setTimeout(() => (isRepeated = false));
 }
 
 function onkeydown({ key, repeat }: KeyboardEvent): void {
-  control = key;
+  if (key !== lastKey) control = {};
+  lastKey = key;
   isRepeated = repeat;
 }
 

@@ -15,6 +15,14 @@ export function keys(title: string, read: () => Bindings): void {
   });
 }
 
+let muting = 0;
+
+/** Ignore keys until a field is ready, so that text which is typed for it does not run as commands. */
+export async function muteKeysUntil(ready: Promise<unknown>): Promise<void> {
+  muting++;
+  await ready.finally(() => muting--);
+}
+
 export function activeKeys() {
   const all = [...groups].reverse().map(({ title, read }) => ({ title, bindings: Object.entries(read()) }));
   return all.filter(({ bindings }) => bindings.length);
@@ -30,7 +38,7 @@ function isTaken(event: KeyboardEvent): boolean {
 }
 
 addEventListener('keydown', (event) => {
-  if (isTaken(event)) return;
+  if (muting || isTaken(event)) return;
   const name = prefix + (event.key.length === 1 ? event.key.toLowerCase() : event.key);
   const bindings = activeKeys().flatMap((group) => group.bindings);
   prefix = bindings.some(([names]) => names.startsWith(`${name}+`)) ? `${name}+` : '';

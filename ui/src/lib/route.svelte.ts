@@ -1,5 +1,6 @@
 // The address holds the state of a page, as #/view/id?name=value, so that reload and back work.
 
+import { untrack } from 'svelte';
 import { holdsPassword } from './passwords';
 
 export type Params = Record<string, string | number | undefined>;
@@ -19,6 +20,15 @@ export function address(view: string, id = '', params: Params = {}): string {
 export function go(view: string, id = '', params: Params = {}, replace = false): void {
   location[replace ? 'replace' : 'assign'](address(view, id, params));
   readAddress();
+}
+
+/** Call `leave` when another page is shown than the present one. Call this while a component initialises. */
+export function onNavigation(leave: () => void): void {
+  let shown = JSON.stringify(route);
+  $effect(() => {
+    if (shown !== JSON.stringify(route)) untrack(leave);
+    shown = JSON.stringify(route);
+  });
 }
 
 /** Remove the console's query if it holds a password, and return whether it did. */

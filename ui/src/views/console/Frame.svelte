@@ -38,7 +38,7 @@
 
   function leave() {
     isFull = false;
-    dialog.before(frame);
+    dialog?.before(frame); // the page may have been left meanwhile
     toggle?.focus();
   }
 

@@ -1,6 +1,7 @@
 <!-- @component Edits a memory in place. The draft stays until it is saved, and never replaces an unseen change. -->
 <script lang="ts">
   import Diff from '../../lib/Diff.svelte';
+  import { keys } from '../../lib/keys.svelte';
   import { revive, update } from './actions';
   import { drafts, setText, type Draft } from './drafts.svelte';
   import { isRemoved, type Inspected } from './memory';
@@ -10,6 +11,7 @@
   const isStored = ({ text, object }: Draft['base']) => text === stored.text && object === stored.object;
   const isOvertaken = $derived(!isStored(draft.base) && !isStored(draft));
   let isSaving = $state(false);
+  let textarea: HTMLTextAreaElement;
   let error = $state('');
 
   const discard = () => delete drafts[found.memory.id];
@@ -28,14 +30,24 @@
   function onkeydown(event: KeyboardEvent) {
     if (event.isComposing) return;
     const field = event.target as HTMLElement;
-    const submits = event.key === 'Enter' && (event.ctrlKey || event.metaKey || field.matches('input'));
-    if (submits && !isOvertaken) save();
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey || field.matches('input'))) submit();
     if (event.key === 'Escape') isStored(draft) ? discard() : field.blur();
+  }
+
+  const submit = () => isOvertaken || save();
+
+  // Escape leaves the field but keeps a changed text. These keys lead back to it.
+  keys('The unsaved edit', () => ({ e: ['Go on editing', () => textarea.focus()] }));
+  function onPageKeydown({ key, ctrlKey, metaKey, target }: KeyboardEvent) {
+    if (key === 'Enter' && (ctrlKey || metaKey) && target === document.body) submit();
   }
 </script>
 
+<svelte:document onkeydown={onPageKeydown} />
+
 <div>
   <textarea
+    bind:this={textarea}
     bind:value={() => draft.text, (text) => setText(draft, text)}
     class={{ long: found.text.length >= 300 }}
     rows="4"

@@ -4,6 +4,7 @@
   import { call, post, type Answer, type Failure, type Item } from '../../lib/api';
   import { endUndoStack, write } from '../../lib/changes.svelte';
   import Pager from '../../lib/Pager.svelte';
+  import { onNavigation } from '../../lib/route.svelte';
   import { dropErased } from '../../lib/storage';
   import Stored from '../../lib/Stored.svelte';
   import { count, figure } from '../../lib/words';
@@ -42,6 +43,8 @@
     cancel.focus();
   });
   $effect(() => void (erasing.selected && preview(erasing.selected, skip)));
+
+  onNavigation(() => step === 'asking' && dialog.close());
 
   async function preview(selected: Selected, from: number) {
     const found = await call('erase', { ...selected, skip: from, dry_run: true }).catch(fail);

@@ -253,7 +253,14 @@
 
     {#if route.id}
       {#key route.id}
-        <Memory id={route.id} row={rows.find(({ id }) => id === route.id)} {place} {move} {close} />
+        <Memory
+          id={route.id}
+          row={rows.find(({ id }) => id === route.id)}
+          {place}
+          {move}
+          {close}
+          hasSelection={chosen.size > 0}
+        />
       {/key}
     {/if}
   </div>

@@ -5,8 +5,8 @@
   import { storedBy } from '../../lib/captions';
   import { say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
-  import { keys } from '../../lib/keys.svelte';
-  import { load } from '../../lib/load.svelte';
+  import { keys, muteKeysUntil, type Bindings } from '../../lib/keys.svelte';
+  import { load, whenLoaded } from '../../lib/load.svelte';
   import Located from '../../lib/Located.svelte';
   import More from '../../lib/More.svelte';
   import Query from '../../lib/Query.svelte';
@@ -38,8 +38,10 @@
     place: string;
     move: (by: 1 | -1) => void;
     close: () => void;
+    /** Whether some memories are ticked. The keys that change memories are then theirs. */
+    hasSelection: boolean;
   }
-  let { id, row, place, move, close }: Props = $props();
+  let { id, row, place, move, close, hasSelection }: Props = $props();
 
   const inspected = load(() => call('inspect', { id }));
   const found = $derived(inspected.value);
@@ -68,7 +70,10 @@
   function edit() {
     if (memory && isRemoved(memory))
       say('Only a memory in use can be corrected.', ['Revive it', () => revive([memory])]);
-    else wantsEdit = true;
+    else {
+      wantsEdit = true;
+      muteKeysUntil(whenLoaded());
+    }
   }
   const askWhy = () => memory && askToRemove([memory], () => erasing.selected && close());
   /** The key of a reason removes at once, and revives what was removed for that reason. */
@@ -77,14 +82,14 @@
   const pin = () => memory && togglePin([memory]);
   const lock = () => memory && toggleLock([memory]);
 
-  keys('The open memory', () => ({
-    e: ['Correct', edit],
+  keys('The open memory', () => ({ e: ['Correct', edit], ...(!hasSelection && changingKeys) }));
+  const changingKeys: Bindings = {
     'r Delete': ['Remove', askWhy],
     w: ['Remove as wrong', () => toggle('retract', 'retracted')],
     a: ['Remove as outdated', () => !memory?.hidden && memory?.status !== 'retracted' && toggle('archive', 'archived')],
     p: ['Pin', pin],
     l: ['Lock against changes', lock],
-  }));
+  };
 </script>
 
 <article aria-label="One memory">
@@ -100,11 +105,13 @@
     {#if memory && !draft}
       {#if isRemoved(memory)}<button onclick={() => revive([memory])}><Icon name="undo" /> Revive</button>
       {:else}<button onclick={edit}><Icon name="edit" /> Correct <kbd>E</kbd></button>{/if}
-      <button onclick={askWhy}><Icon name="remove" /> Remove <kbd>R</kbd></button>
+      <button onclick={askWhy}>
+        <Icon name="remove" /> Remove {#if !hasSelection}<kbd>R</kbd>{/if}
+      </button>
       <More
         actions={[
-          [memory.pinned ? 'Unpin' : 'Pin to every session', pin, 'P'],
-          [memory.locked ? 'Unlock' : 'Lock against changes', lock, 'L'],
+          [memory.pinned ? 'Unpin' : 'Pin to every session', pin, hasSelection ? undefined : 'P'],
+          [memory.locked ? 'Unlock' : 'Lock against changes', lock, hasSelection ? undefined : 'L'],
           [
             details.personal ? 'Mark as not personal' : 'Mark as personal',
             () => setPersonal(memory, !details.personal),

@@ -3,6 +3,7 @@
   import { isIgnoredGesture } from '../../lib/changes.svelte';
   import Dialog from '../../lib/Dialog.svelte';
   import Pager from '../../lib/Pager.svelte';
+  import { onNavigation } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { count, figure } from '../../lib/words';
   import { release, remove, unlock, type Mode } from './actions';
@@ -29,6 +30,8 @@
   const locked = $derived(memories.filter((memory) => memory.locked));
   const held = $derived(memories.filter((memory) => memory.held));
   const close = () => (removing.asked = undefined);
+
+  onNavigation(close);
 
   /** Whether a reason would change a memory. Each says more than those before it, and erasing ignores a lock. */
   function changes(mode: Mode | undefined, { status, hidden, locked, held }: Known): boolean {
@@ -58,7 +61,7 @@
 
   function onkeydown(event: KeyboardEvent) {
     const reason = REASONS.find(({ key }) => key === event.key.toLowerCase());
-    if (!reason || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (!reason || event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     answer(reason.mode);
   }

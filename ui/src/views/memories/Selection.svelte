@@ -2,9 +2,8 @@
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
   import Icon from '../../lib/Icon.svelte';
-  import { keys, type Bindings } from '../../lib/keys.svelte';
+  import { keys } from '../../lib/keys.svelte';
   import More from '../../lib/More.svelte';
-  import { route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { figure } from '../../lib/words';
   import { merge, moveTo, revive, toggleLock, togglePin } from './actions';
@@ -23,8 +22,11 @@
   }
 
   const askWhy = () => askToRemove(memories, clear);
-  // While a memory is open, its button shows this key.
-  keys('The selected memories', (): Bindings => (route.id ? {} : { 'r Delete': ['Remove', askWhy] }));
+  keys('The selected memories', () => ({
+    'r w a Delete': ['Remove', askWhy],
+    p: ['Pin', () => run(togglePin)],
+    l: ['Lock against changes', () => run(toggleLock)],
+  }));
 </script>
 
 <div class="selection" role="group" aria-label="Selected memories">

@@ -8,7 +8,7 @@
   import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
-  import { moment } from '../../lib/words';
+  import { isWithheld, moment } from '../../lib/words';
   import Editor from '../memories/Editor.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import { ownText, sourceWords, TRUST, type Listed } from '../memories/memory';
@@ -36,7 +36,7 @@
   <dl>
     <dt>Origin</dt>
     <dd>{sourceWords(memory)[0]} · {TRUST[memory.trust]}{memory.locked ? ' · Locked' : ''}</dd>
-    <dt>Stored</dt>
+    <dt>From</dt>
     <dd>
       <a href={address('memories', id)}><bdi>{who(memory.client)}</bdi> {moment(memory.at)}</a>
     </dd>
@@ -51,9 +51,9 @@
     <dt>Given to</dt>
     <dd>
       {#if asked}
-        <bdi>{asked.client}</bdi>
+        <bdi>{who(asked.client)}</bdi>
         {moment(asked.at)}
-        {#if asked.question}for <q dir="auto">{asked.question.slice(0, 200)}</q>{/if}
+        {#if asked.question && !isWithheld(asked.question)}for <q dir="auto">{asked.question.slice(0, 200)}</q>{/if}
       {:else if given.value}No assistant in the query log{/if}
     </dd>
   </dl>

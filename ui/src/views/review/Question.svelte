@@ -2,7 +2,7 @@
 <script lang="ts">
   import { call } from '../../lib/api';
   import { isIgnoredGesture, say } from '../../lib/changes.svelte';
-  import { keys, type Bindings } from '../../lib/keys.svelte';
+  import { keys, muteKeysUntil, type Bindings } from '../../lib/keys.svelte';
   import { revive } from '../memories/actions';
   import { beginDraft, drafts } from '../memories/drafts.svelte';
   import { askToErase } from '../memories/erasing.svelte';
@@ -44,7 +44,7 @@
         n: ['No, it is wrong', () => decide('retract', memories)],
         a: ['No, it is outdated', () => decide('archive', memories)],
         'r Delete': ['Remove…', () => askToRemove(memories)],
-        e: ['Correct', () => edit().catch(({ message }) => say(message))],
+        e: ['Correct', () => muteKeysUntil(edit()).catch(({ message }) => say(message))],
         s: ['Later', skip],
       };
     const [verdict, label] = isTwice ? (['merge', 'Keep this one'] as const) : (['prefer', 'This is true'] as const);

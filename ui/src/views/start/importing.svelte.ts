@@ -71,6 +71,12 @@ function explain({ status, message, problem }: Failure, job: Job): string {
 async function run(job: Job, file: File, options: Record<string, string>): Promise<void> {
   const modified = String(Math.floor(file.lastModified / 1000));
   const query = new URLSearchParams({ ...options, name: file.name, modified, job: job.id });
+  try {
+    await file.slice(0, 1).arrayBuffer();
+  } catch {
+    job.error = 'Nothing was stored: the file has changed since you chose it. Choose it again.';
+    return;
+  }
   let mayHaveChanged: boolean;
   job.follow();
   try {
