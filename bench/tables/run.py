@@ -111,8 +111,8 @@ def measured(work: Callable[[], Any]) -> dict[str, Any]:
 
 @part
 def describe(folder: str) -> dict[str, Any]:
-    from memoradb.bulk.links import Links
     from memoradb.bulk.open_tables.describe import describe_tables
+    from memoradb.bulk.planning.links import Links
 
     groups = ([(name, [f"{folder}/{name}"]) for name in names] for names in (NODES, RELATIONSHIPS))
     return measured(lambda: describe_tables(f"{folder}/graph", *groups, Links((), SOURCES, TARGETS)).relationships)

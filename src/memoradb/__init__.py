@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
     from memoradb.backup.api import Backup as Backup
     from memoradb.backup.sender import BackedUp as BackedUp
-    from memoradb.bulk.graph_export import Exported as Exported
-    from memoradb.bulk.graph_import import Imported as Imported
+    from memoradb.bulk.export.graph_export import Exported as Exported
+    from memoradb.bulk.loading.graph_import import Imported as Imported
     from memoradb.core.counters import Counters as Counters
     from memoradb.core.errors import *  # noqa: F403
     from memoradb.core.errors import MemoraDBError, QueryWarning
@@ -57,8 +57,8 @@ _HOMES = {
     "Date": "memoradb.core.temporal",
     "DateTime": "memoradb.core.temporal",
     "Duration": "memoradb.core.temporal",
-    "Exported": "memoradb.bulk.graph_export",
-    "Imported": "memoradb.bulk.graph_import",
+    "Exported": "memoradb.bulk.export.graph_export",
+    "Imported": "memoradb.bulk.loading.graph_import",
     "LocalDateTime": "memoradb.core.temporal",
     "LocalTime": "memoradb.core.temporal",
     "Memory": "memoradb.memory.memory",

@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
     from memoradb.sync.api import Sync
 
-    from .bulk.loader import BulkLoader
+    from .bulk.loading.single_table import BulkLoader
     from .local import LocalBackend
 
 T = TypeVar("T")
@@ -478,10 +478,10 @@ class Database(Imports, Exports, HasMemory):
         self.backend.local().repeat_upgrades()
 
     def _loader(self) -> BulkLoader:
-        from .bulk.loader import BulkLoader
+        from .bulk.loading.single_table import BulkLoader
 
         if self.backend.role:
-            from .bulk.statement_loader import StatementLoader
+            from .bulk.loading.statement_loader import StatementLoader
 
             return StatementLoader(self._run, self._begin_loading)
         self._check_import()

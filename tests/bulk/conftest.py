@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.bulk import csv
+from memoradb.bulk.readers.csv import reader as csv
 
 
 @pytest.fixture

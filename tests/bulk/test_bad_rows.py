@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.bulk.bad_rows import BadRow, BadRows
+from memoradb.bulk.loading.bad_rows import BadRow, BadRows
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
 
 

@@ -13,7 +13,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.bulk import blocks, csv
+from memoradb.bulk.files import blocks
+from memoradb.bulk.readers.csv import reader as csv
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, TooManyBadRows
 from memoradb.core.temporal_parse import parse_datetime

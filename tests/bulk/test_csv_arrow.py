@@ -2,8 +2,8 @@
 
 import pytest
 
-from memoradb.bulk.csv_arrow import ArrowBlocks
-from memoradb.bulk.header import Field, reader_of
+from memoradb.bulk.mapping.header import Field, reader_of
+from memoradb.bulk.readers.csv.arrow_blocks import ArrowBlocks
 from memoradb.core.csv_records import Dialect
 from memoradb.core.temporal_columns import TemporalColumn
 

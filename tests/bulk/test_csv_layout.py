@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.bulk import blocks
+from memoradb.bulk.files import blocks
 from memoradb.core.errors import ArgumentError, TooManyBadRows
 
 CLEAN = "id,prénom,age\n1,Zoë,34\n2,René,\n"
@@ -72,7 +72,7 @@ def test_an_unclear_file_is_refused_with_the_way_out(db, content, way):
 
 
 def test_a_code_page_is_refused_before_any_row_is_stored_however_late_it_shows(db, monkeypatch):
-    monkeypatch.setattr("memoradb.bulk.blocks.BLOCK_BYTES", 1 << 14)
+    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 1 << 14)
     with pytest.raises(ArgumentError, match="line 20002: the text is not UTF-8"):
         load(db, ("id:ID,name\n" + "".join(f"{n},Ada\n" for n in range(20_000)) + "x,Doğan\n").encode("cp1254"))
     assert not properties(db)

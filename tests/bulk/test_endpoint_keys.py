@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.bulk import tables
+from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from tests.server.served import serve
 

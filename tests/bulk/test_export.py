@@ -123,7 +123,7 @@ def test_progress_goes_from_little_to_all(people, tmp_path):
 
 
 def test_in_batches_smaller_than_the_graph(tmp_path, monkeypatch):
-    from memoradb.bulk import graph_export
+    from memoradb.bulk.export import graph_export
 
     monkeypatch.setattr(graph_export, "BATCH_ROWS", 3)
     with memoradb.open(None) as db:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.bulk import blocks
+from memoradb.bulk.files import blocks
 from memoradb.core.errors import ArgumentError, ConstraintError
 
 

@@ -4,7 +4,7 @@ import gzip
 
 import pytest
 
-from memoradb.bulk import graphml
+from memoradb.bulk.sources import graphml
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError, TooManyBadRows
 

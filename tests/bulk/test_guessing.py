@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.bulk import guessing
-from memoradb.bulk.guessing import Guess
+from memoradb.bulk.values import type_guesses as guessing
+from memoradb.bulk.values.type_guesses import Guess
 
 pyarrow = pytest.importorskip("pyarrow")
 
-from memoradb.bulk.guessing_arrow import USUAL, ArrowTexts  # noqa: E402 - it imports pyarrow
+from memoradb.bulk.values.type_guesses_arrow import USUAL, ArrowTexts  # noqa: E402 - it imports pyarrow
 
 FAMILIES = [
     ["1", "-20", "45000", "70000", "9" * 16, "9" * 19, "007", " 5 ", "-0"],

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.bulk.ids import TABLE_PLACES_MIN, IdMap, Keys
+from memoradb.bulk.values.ids import TABLE_PLACES_MIN, IdMap, Keys
 from memoradb.core.columns import Kind, ListColumn, TypedColumn
 from memoradb.storage.arrow import column_of
 

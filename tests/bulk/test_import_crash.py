@@ -9,11 +9,11 @@ from typing import Any
 import numpy as np
 import pytest
 
-from memoradb.bulk import blocks
-from memoradb.bulk.bad_rows import BadRows
-from memoradb.bulk.csv import CsvGroup, CsvSource
-from memoradb.bulk.csv_options import CsvOptions
-from memoradb.bulk.graph_import import GraphImport, Report
+from memoradb.bulk.files import blocks
+from memoradb.bulk.loading.bad_rows import BadRows
+from memoradb.bulk.loading.graph_import import GraphImport, Report
+from memoradb.bulk.readers.csv.options import CsvOptions
+from memoradb.bulk.readers.csv.reader import CsvGroup, CsvSource
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.bulk import blocks
+from memoradb.bulk.files import blocks
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 

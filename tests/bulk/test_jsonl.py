@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.bulk import json_records
+from memoradb.bulk.readers.json import records as json_records
 from memoradb.core.errors import ArgumentError, TooManyBadRows
 
 APOC = [
@@ -122,7 +122,7 @@ def test_an_export_is_what_apoc_writes(db, tmp_path):
 
 
 def test_a_value_that_its_text_would_not_give_back_is_encoded(tmp_path):
-    from memoradb.bulk.typed_json import from_json, to_json
+    from memoradb.bulk.values.typed_json import from_json, to_json
     from memoradb.core.temporal import DateTime
 
     # An offset that the zone's clocks never had: text with both is refused.

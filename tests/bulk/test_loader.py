@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.bulk import tables
+from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import (
     ArgumentError,
     ArithmeticOverflow,

@@ -12,8 +12,11 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.bulk import blocks, fitting, plan_file, tables
-from memoradb.bulk.graph_import import GraphImport
+from memoradb.bulk.files import blocks
+from memoradb.bulk.loading import fitting
+from memoradb.bulk.loading.graph_import import GraphImport
+from memoradb.bulk.mapping import plan_file
+from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ArgumentError, DiskFull, TooManyBadRows
 from tests.bulk.graph_content import content
 

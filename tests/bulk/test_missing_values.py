@@ -17,7 +17,7 @@ def test_a_note_explains_numbers_that_stay_text_however_many_are_missing(db, tmp
 
 @pytest.mark.parametrize("form", ["csv", "jsonl", "tables"])
 def test_markers_among_texts_are_counted_in_all_parts(db, tmp_path, monkeypatch, form):
-    monkeypatch.setattr("memoradb.bulk.blocks.BLOCK_BYTES", 64)
+    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 64)
     names = ["Ana"] * 30 + ["NULL"] + ["Bo"] * 30 + ["NULL"]
     table = tmp_path / f"t.{form}"
     if form == "tables":
@@ -34,7 +34,7 @@ def test_markers_among_texts_are_counted_in_all_parts(db, tmp_path, monkeypatch,
 @pytest.mark.parametrize("form", ["frame", "series", "lists"])
 def test_missing_keys_of_every_spelling_get_one_message_and_change_nothing(db, monkeypatch, form, first):
     pandas = pytest.importorskip("pandas")
-    monkeypatch.setattr("memoradb.bulk.tables.PART_ROWS", 1)
+    monkeypatch.setattr("memoradb.bulk.readers.arrow.tables.PART_ROWS", 1)
     lists = {"id": [first, math.nan, pandas.NaT, pandas.NA, "", ""], "to": [first] * 6}
     frame = pandas.DataFrame(lists)
     columns = {"frame": frame, "series": dict(frame.items()), "lists": lists}[form]

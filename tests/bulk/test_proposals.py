@@ -317,7 +317,7 @@ def test_a_value_that_several_nodes_have_makes_no_link(db, dry_run, often, once,
 
 
 def test_an_unknown_key_is_found_outside_the_sample(load, monkeypatch):
-    monkeypatch.setattr("memoradb.bulk.references._SAMPLE_ROWS", 2)
+    monkeypatch.setattr("memoradb.bulk.planning.references._SAMPLE_ROWS", 2)
     done = load({"films": FILMS, "shows": "id,film_id\n1,1\n2,9\n3,1\n4,1\n"}, guess_links=True)
     assert re.search("3 of 4 values .* 1 row would be bad, such as one with '9'", said(done)) and not done.relationships
 

@@ -13,7 +13,9 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.bulk import blocks, graphml, tables
+from memoradb.bulk.files import blocks
+from memoradb.bulk.readers.arrow import tables
+from memoradb.bulk.sources import graphml
 from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
 from memoradb.storage.opening.check import check
 from tests.bulk.graph_content import content
@@ -186,7 +188,7 @@ def test_a_node_that_was_deleted_meanwhile_ends_the_import(tmp_path, small_parts
 
 def test_files_that_changed_under_an_import_are_noticed(tmp_path, small_parts, monkeypatch):
     files = csv_files(tmp_path)
-    monkeypatch.setattr("memoradb.bulk.csv.file_identity", lambda path: [path])  # hide the change of content
+    monkeypatch.setattr("memoradb.bulk.readers.csv.reader.file_identity", lambda path: [path])  # hide the change of content
     with memoradb.open(None) as db:
         with pytest.raises(Stop):
             db.import_csv(**files, bad_tolerance=999, progress=stopping_after(3))
@@ -199,7 +201,7 @@ def test_files_that_changed_under_an_import_are_noticed(tmp_path, small_parts, m
 LOADER = """
 import sys
 import memoradb
-from memoradb.bulk import blocks
+from memoradb.bulk.files import blocks
 blocks.BLOCK_BYTES = 400
 nodes, edges, data, bad = sys.argv[1:]
 with memoradb.open(data) as db:

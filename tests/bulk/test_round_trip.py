@@ -155,7 +155,7 @@ def test_graphml_gives_the_same_graph_for_all_that_xml_can_hold(graph: Any) -> N
 @given(graphs(texts))
 @example(KNOWN)
 def test_csv_is_read_the_same_without_pyarrow(graph: Any) -> None:
-    from memoradb.bulk import csv
+    from memoradb.bulk.readers.csv import reader as csv
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(csv, "arrow_blocks", lambda *_: None)

@@ -94,8 +94,8 @@ def test_a_record_with_arrays_stays_one_node(db):
 
 
 def test_objects_with_members_of_their_own_keep_them_all(db, monkeypatch):
-    monkeypatch.setattr("memoradb.bulk.json_tables._COLUMNS_MAX", 3)
-    monkeypatch.setattr("memoradb.bulk.json_records.CELLS_MAX", 8)
+    monkeypatch.setattr("memoradb.bulk.readers.json.reader._COLUMNS_MAX", 3)
+    monkeypatch.setattr("memoradb.bulk.readers.json.records.CELLS_MAX", 8)
     people = [{"id": i, f"k{i}": i} for i in range(10)] + [{f"x{i}": i} for i in range(5)]
     put({"shop.json": SHOP | {"people": people}})
     assert db.import_jsonl("shop.json").relationships == 1

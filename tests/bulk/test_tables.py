@@ -4,7 +4,7 @@ import datetime
 
 import pytest
 
-from memoradb.bulk import tables
+from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ArgumentError, EntityNotFound, MissingExtra, TooManyBadRows
 from memoradb.core.temporal import Date
 

@@ -18,7 +18,7 @@ import pyarrow.parquet
 import pytest
 
 import memoradb as package
-from memoradb.bulk import file_groups
+from memoradb.bulk.files import file_groups
 from memoradb.cli.transfer import FORMATS, import_command
 from memoradb.sharing import bulk
 from tests.bulk.graph_content import content

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
-from memoradb.bulk import blocks
+from memoradb.bulk.files import blocks
 from tests.cli.command import memoradb
 
 

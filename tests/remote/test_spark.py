@@ -10,8 +10,8 @@ import pytest
 from pyarrow import parquet
 
 import memoradb
-from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
+from memoradb.bulk.planning.links import Links
 from memoradb.core import errors
 from memoradb.fuzz import campaign
 from memoradb.memql.lower.schema import Schema

@@ -16,7 +16,7 @@ from .imports import forwarded
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
-    from .graph_export import Exported, Selection
+    from .export.graph_export import Exported, Selection
 
 PathLike: TypeAlias = "str | os.PathLike[str]"
 Report: TypeAlias = "Callable[[str, float], None] | None"
@@ -80,7 +80,7 @@ class Exports:
         (2, [(1990, 'Bo')])
         """
         self._check_open()
-        from .csv_export import CsvExport
+        from .export.csv_export import CsvExport
 
         return CsvExport(self._selection(query, parameters, transaction), progress).write(self._outside(directory))
 
@@ -97,7 +97,7 @@ class Exports:
     ) -> Exported:
         """Write the graph as Parquet files that ``import_tables`` reads; arguments as ``export_csv``."""
         self._check_open()
-        from .table_export import TableExport
+        from .export.table_export import TableExport
 
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "parquet").write(self._outside(directory))
@@ -115,7 +115,7 @@ class Exports:
     ) -> Exported:
         """Write the graph as Arrow IPC (Feather) files that ``import_tables`` reads; arguments as ``export_csv``."""
         self._check_open()
-        from .table_export import TableExport
+        from .export.table_export import TableExport
 
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "arrow").write(self._outside(directory))
@@ -137,7 +137,7 @@ class Exports:
         An existing file is replaced once the export is complete. With ``replace=False`` it is an ``ArgumentError``.
         """
         self._check_open()
-        from .jsonl_export import export_jsonl
+        from .export.jsonl_export import export_jsonl
 
         return export_jsonl(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
@@ -159,7 +159,7 @@ class Exports:
             ArgumentError: text with characters that XML cannot hold; and as ``export_csv``.
         """
         self._check_open()
-        from .graphml_export import export_graphml
+        from .export.graphml_export import export_graphml
 
         return export_graphml(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
@@ -219,7 +219,7 @@ class Exports:
 
     def _selection(self, query: str | None, parameters: Mapping[str, Any] | None, transaction: int | None) -> Selection:
         """Return the elements to export: the current graph, a past state or a query's results."""
-        from .graph_export import Selection, selected
+        from .export.graph_export import Selection, selected
 
         if query is None:
             if parameters is not None:

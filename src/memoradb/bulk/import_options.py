@@ -9,13 +9,13 @@ from typing import Any
 
 from memoradb.core.errors import ConfigurationError
 
-from .graph_import import Report
-from .header import ARRAY_DELIMITER
-from .links import Links
-from .plan import Settings
+from .hints import no_effect
+from .loading.graph_import import Report
+from .mapping.header import ARRAY_DELIMITER
+from .mapping.plan import Settings
+from .planning.links import Links
 from .running import Run
-from .value_options import ValueOptions
-from .wording import no_effect
+from .values.options import ValueOptions
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -15,15 +15,15 @@ from memoradb.core.values import Value
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
-    from .file_groups import FileGroups
-    from .graph_import import Imported
+    from .files.file_groups import FileGroups
     from .import_options import ImportOptions
-    from .loader import BulkLoader
-    from .plan import Plan
-    from .rows import Source
+    from .loading.graph_import import Imported
+    from .loading.single_table import BulkLoader
+    from .mapping.plan import Plan
+    from .mapping.rows import Source
+    from .readers.arrow.tables import TableParts
     from .running import Run
-    from .tables import TableParts
-    from .value_options import ValueOptions
+    from .values.options import ValueOptions
 
 PathLike: TypeAlias = "str | os.PathLike[str]"
 Frame: TypeAlias = Any
@@ -83,7 +83,7 @@ def _for_python[Method: Callable[..., Any]](method: Method) -> Method:
     """Decorate an import, so that its notes and errors name arguments. ``for_command`` keeps the command's options."""
 
     def for_command(*arguments: Any, **named: Any) -> Imported:
-        from .workbooks import converted
+        from .files.workbooks import converted
 
         try:
             return method(*arguments, **named)
@@ -94,7 +94,7 @@ def _for_python[Method: Callable[..., Any]](method: Method) -> Method:
     def run(*arguments: Any, **named: Any) -> Imported:
         from dataclasses import replace
 
-        from .wording import in_python
+        from .hints import in_python
 
         try:
             done = for_command(*arguments, **named)
@@ -178,7 +178,7 @@ class Imports:
             TypeMismatch: a value cannot be stored as a property.
         """
         self._check_import()
-        from .table_source import one_table
+        from .readers.arrow.reader import one_table
 
         return self._import_table(one_table(path), label, key, type, source, target, progress)
 
@@ -202,7 +202,7 @@ class Imports:
         ``import_parquet``. ``progress`` receives a total of 0 if the row count is not known in advance.
         """
         self._check_import()
-        from .arrow import ArrowParts
+        from .readers.arrow.ipc import ArrowParts
 
         return self._import_table(ArrowParts(table), label, key, type, source, target, progress)
 
@@ -378,15 +378,15 @@ class Imports:
         self._check_import()
         from dataclasses import asdict, replace
 
-        from .csv import CsvGroup, CsvSource
-        from .csv_options import CsvOptions
-        from .file_groups import file_groups
-        from .frames import is_frame
+        from .files.file_groups import file_groups
+        from .files.table_sets import groups_in
+        from .files.workbooks import split_workbook
         from .import_options import ImportOptions
-        from .kuzu_schema import is_export
-        from .plan import Settings
-        from .table_sets import groups_in
-        from .workbooks import split_workbook
+        from .mapping.plan import Settings
+        from .readers.csv.options import CsvOptions
+        from .readers.csv.reader import CsvGroup, CsvSource
+        from .sources.kuzu_schema import is_export
+        from .values.frames import is_frame
 
         given = ImportOptions.among(locals())
         options = CsvOptions(
@@ -483,13 +483,13 @@ class Imports:
     ) -> Imported:
         from dataclasses import replace
 
-        from .databases.addresses import database_among, not_alone
-        from .file_groups import file_groups
-        from .kuzu_schema import is_export
-        from .plan import Plan, Settings
-        from .table_sets import groups_in
-        from .table_source import TableGroup, TableSource
-        from .wording import no_effect
+        from .files.addresses import database_among, not_alone
+        from .files.file_groups import file_groups
+        from .files.table_sets import groups_in
+        from .hints import no_effect
+        from .mapping.plan import Plan, Settings
+        from .readers.arrow.reader import TableGroup, TableSource
+        from .sources.kuzu_schema import is_export
 
         run = given.run()
         notes = run.notes
@@ -559,10 +559,10 @@ class Imports:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
-        from .file_groups import file_groups, paths_of
+        from .files.file_groups import file_groups, paths_of
         from .import_options import ImportOptions, texts
-        from .jsonl import JsonLines
-        from .plan import Settings
+        from .mapping.plan import Settings
+        from .sources.json import JsonLines
 
         given = ImportOptions.among(locals())
         options = given.values()
@@ -601,9 +601,9 @@ class Imports:
             ArgumentError: a file is not GraphML or declares XML entities. See also ``import_csv``.
         """
         self._check_import()
-        from .file_groups import paths_of
-        from .graphml import GraphmlFiles
+        from .files.file_groups import paths_of
         from .import_options import ImportOptions
+        from .sources.graphml import GraphmlFiles
 
         given = ImportOptions.among(locals())
         options = given.values()
@@ -635,9 +635,9 @@ class Imports:
         self._check_import()
         from dataclasses import replace
 
-        from .databases.addresses import address_of
+        from .files.addresses import address_of
         from .import_options import ImportOptions
-        from .plan_file import load
+        from .mapping.plan_file import load
         from .running import source_of
 
         given = ImportOptions.among(locals())
@@ -653,10 +653,10 @@ class Imports:
         """Load a relational database by a plan. One without entries gets those that the database declares."""
         from contextlib import closing
 
-        from .csv_options import CsvOptions
-        from .databases.addresses import open_snapshot, shown
-        from .databases.declared import add_declared
-        from .databases.source import DatabaseSource
+        from .files.addresses import open_snapshot, shown
+        from .planning.declared import add_declared
+        from .readers.csv.options import CsvOptions
+        from .readers.databases.reader import DatabaseSource
 
         plan.settings.database = shown(address)
         options = plan.settings.options()
@@ -669,8 +669,8 @@ class Imports:
 
     def _import_kuzu(self, directory: str, given: ImportOptions, options: ValueOptions, run: Run) -> Imported:
         """Load an export of Kuzu, and note the options that its schema overrules."""
-        from .kuzu import kuzu_source
-        from .wording import no_effect
+        from .hints import no_effect
+        from .sources.kuzu import kuzu_source
 
         run.notes.extend(given.notes_without_links(_KUZU))
         if given.index:

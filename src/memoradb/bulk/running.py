@@ -13,16 +13,16 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.storage.engine import Engine
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
-from . import plan_report
-from .bad_rows import BadRows
-from .conversion import Converted
-from .graph_import import GraphImport, Imported, Report
-from .link_check import check_links
-from .linked_source import LinkedSource
-from .links import Links
-from .plan import Nodes, Plan, names_in
-from .rows import Source
-from .value_options import ValueOptions
+from .loading.bad_rows import BadRows
+from .loading.graph_import import GraphImport, Imported, Report
+from .loading.link_check import check_links
+from .mapping import plan_report
+from .mapping.conversion import Converted
+from .mapping.plan import Nodes, Plan, names_in
+from .mapping.rows import Source
+from .planning.links import Links
+from .sources.tables import LinkedSource
+from .values.options import ValueOptions
 
 _INDEX_SECONDS: Final = 3_600.0
 """How long an import waits for its indexes. A longer build goes on in the background."""
@@ -52,7 +52,7 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
     """Load a source. Without ``has_plan``, its files say what the graph is."""
     linked = source if isinstance(source, LinkedSource) and has_plan else None
     if run.save_plan is not None:
-        from .plan_file import check_new  # an import without a plan file does not load the reader of TOML
+        from .mapping.plan_file import check_new  # an import without a plan file does not load the reader of TOML
 
         check_new(os.fspath(run.save_plan))
         if linked is None or linked.has_graphs:
@@ -81,7 +81,7 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         if not (is_obvious or done.resumed):  # an earlier attempt has counted some
             notes = [*plan_report.report(plan, job.counts, run.is_dry), *notes]
         if run.save_plan is not None:
-            from .plan_file import save
+            from .mapping.plan_file import save
 
             save(plan, os.fspath(run.save_plan), plan_report.totals(plan, job.counts))
         elif plan.index and not run.is_dry:
@@ -97,10 +97,10 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
 
 def source_of(plan: Plan) -> tuple[Source, ValueOptions]:
     """Return the source that a plan describes, and the options that remain for ``conversion``."""
-    from .csv import CsvGroup, CsvSource
-    from .csv_options import CsvOptions
-    from .jsonl import JsonLines
-    from .table_source import TableGroup, TableSource
+    from .readers.arrow.reader import TableGroup, TableSource
+    from .readers.csv.options import CsvOptions
+    from .readers.csv.reader import CsvGroup, CsvSource
+    from .sources.json import JsonLines
 
     options, links = plan.settings.options(), Links(plan=plan)
     nodes = [entry for entry in plan.tables if isinstance(entry, Nodes)]

@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 
 from memoradb.backup.keys import read_key
-from memoradb.bulk.graph_export import writing
+from memoradb.bulk.export.graph_export import writing
 from memoradb.core.errors import NotLeader
 from memoradb.database import Database
 from memoradb.exchange import json_lines

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, cast
 
 import click
 
-from memoradb.bulk.wording import shell_word
+from memoradb.bulk.hints import shell_word
 from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.local_paths import IN_MEMORY, database_path, is_same
 from memoradb.core.printable import printable

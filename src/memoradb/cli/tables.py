@@ -56,8 +56,8 @@ def create(
 
     for module in ("pyarrow", "duckdb"):
         import_extra(module, "tables", "Describing tables")
-    from memoradb.bulk.links import Links
     from memoradb.bulk.open_tables.describe import describe_tables
+    from memoradb.bulk.planning.links import Links
 
     from .progress import finished, progress
 

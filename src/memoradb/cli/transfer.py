@@ -188,7 +188,7 @@ def import_command(
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
-    from memoradb.bulk.databases.addresses import database_among
+    from memoradb.bulk.files.addresses import database_among
 
     if not (sources or nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
@@ -220,8 +220,8 @@ class _Call(NamedTuple):
 
 
 def _call_for_plan(sources: Sequence[str]) -> _Call:
-    from memoradb.bulk.databases.addresses import address_of, canonical
-    from memoradb.bulk.plan_file import load
+    from memoradb.bulk.files.addresses import address_of, canonical
+    from memoradb.bulk.mapping.plan_file import load
 
     context = click.get_current_context()
     for option in context.command.params:
@@ -249,7 +249,7 @@ def _call_for_plan(sources: Sequence[str]) -> _Call:
 
 
 def _call_for_database(address: str, names_tables: bool, options: dict[str, Any]) -> _Call:
-    from memoradb.bulk.databases.addresses import canonical, not_alone
+    from memoradb.bulk.files.addresses import canonical, not_alone
 
     if names_tables:
         raise not_alone(address)
@@ -260,7 +260,7 @@ def _call_for_database(address: str, names_tables: bool, options: dict[str, Any]
 
 def _database_argument(address: str) -> str | Path:
     """Return a file as a ``Path``, which another process gets as an absolute one, and a URL as it is."""
-    from memoradb.bulk.databases.urls import is_url
+    from memoradb.bulk.files.urls import is_url
 
     return address if is_url(address) else Path(address)
 
@@ -274,8 +274,8 @@ def _call_for_files(
     place: str,
     options: dict[str, Any],
 ) -> _Call:
-    from memoradb.bulk.file_groups import files_at, is_folder
-    from memoradb.bulk.table_sets import tables_at
+    from memoradb.bulk.files.file_groups import files_at, is_folder
+    from memoradb.bulk.files.table_sets import tables_at
 
     forms = FORMATS if form is None else _TABLES if form in _TABLES else (form,)
     files = [file for path in sources for _, table in tables_at(path, forms, []) for file in table]
@@ -309,8 +309,8 @@ def _call_for_files(
 
 def _without_descriptions(files: list[str]) -> list[str]:
     """Leave out the JSON and XML files beside CSV or Parquet that describe these, such as ``datapackage.json``."""
-    from memoradb.bulk.blocks import peek
-    from memoradb.bulk.file_groups import ending_of
+    from memoradb.bulk.files.blocks import peek
+    from memoradb.bulk.files.file_groups import ending_of
 
     def is_description(file: str) -> bool:
         if ending_of(file) not in (".json", ".xml"):
@@ -340,7 +340,7 @@ def _run(call: _Call, place: str | Database, doing: str, is_result: bool) -> dic
 def _preview(call: _Call, place: str) -> None:
     """Show what an import would load. It creates no database."""
     import memoradb
-    from memoradb.bulk.wording import shell_word
+    from memoradb.bulk.hints import shell_word
 
     with nullcontext(place) if call.needs_nodes and os.path.isdir(place) else memoradb.open(None) as database:
         counted = _run(call, database, "Reading", is_result=True)
@@ -454,10 +454,10 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
 
 def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
     """Name the files that were imported before, and say how to start over. In a terminal, ask whether to go on."""
-    from memoradb.bulk.databases.urls import is_url
-    from memoradb.bulk.file_groups import split_object
-    from memoradb.bulk.wording import shell_word
-    from memoradb.bulk.workbooks import split_workbook
+    from memoradb.bulk.files.file_groups import split_object
+    from memoradb.bulk.files.urls import is_url
+    from memoradb.bulk.files.workbooks import split_workbook
+    from memoradb.bulk.hints import shell_word
     from memoradb.core.errors import ArgumentError
     from memoradb.sharing import bulk
 
@@ -488,8 +488,8 @@ def _arguments(operation: str, source_kind: str, options: dict[str, Any]) -> dic
     """
     from inspect import signature
 
+    from memoradb.bulk.hints import no_effect
     from memoradb.bulk.imports import Imports
-    from memoradb.bulk.wording import no_effect
 
     context = click.get_current_context()
     taken = signature(getattr(Imports, operation)).parameters
@@ -522,8 +522,8 @@ def _argument(name: str, value: Any) -> Any:
 
 def _mention_scripts(files: Sequence[str], place: str, refuses: bool) -> None:
     """Say how to load the scripts and dumps among the files. With ``refuses``, fail if there are no other files."""
-    from memoradb.bulk.file_groups import ending_of
-    from memoradb.bulk.foreign import instead_of_importing
+    from memoradb.bulk.files.file_groups import ending_of
+    from memoradb.bulk.files.foreign import instead_of_importing
 
     ways = [way for file in files if (way := instead_of_importing(file, ending_of(file), place))]
     if not ways:
@@ -543,9 +543,9 @@ def _unused_beside(place: str) -> str:
 
 def _exists(path: str) -> bool:
     """Return whether a path names a file or a folder, or leads into an archive, a workbook or a JSON object."""
-    from memoradb.bulk.archives import split_archive
-    from memoradb.bulk.file_groups import split_object
-    from memoradb.bulk.workbooks import split_workbook
+    from memoradb.bulk.files.archives import split_archive
+    from memoradb.bulk.files.file_groups import split_object
+    from memoradb.bulk.files.workbooks import split_workbook
 
     return bool(os.path.exists(path) or split_archive(path) or split_workbook(path) or split_object(path))
 
@@ -569,7 +569,7 @@ def elements(done: dict[str, Any]) -> str:
 
 def _format_of(paths: list[str], default: str | None = None) -> str:
     """Infer the format from file extensions. Raise ``UsageError`` if it is unknown or ambiguous."""
-    from memoradb.bulk import file_groups
+    from memoradb.bulk.files import file_groups
 
     found = {form for path in paths if (form := file_groups.FORMATS.get(file_groups.ending_of(path)))}
     # These endings count only in files that the command names, not in those that lie in a folder beside the tables.
@@ -590,7 +590,7 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
 
 def split_group(group: str) -> tuple[str, list[str]]:
     """Split ``[NAMES=]FILE[,FILE...]``."""
-    from memoradb.bulk.foreign import refuse_url
+    from memoradb.bulk.files.foreign import refuse_url
 
     names, mark, files = group.partition("=")
     refuse_url(group)  # before an = or a comma in its password splits it

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any, Final
 
-from memoradb.bulk.json_scanner import TWO_LINES, JsonScanner
+from memoradb.bulk.readers.json.scanner import TWO_LINES, JsonScanner
 
 LISTS: Final = frozenset(("conversations", "results", "memories", "entities", "relations"))
 """Members in which exports wrap their records."""

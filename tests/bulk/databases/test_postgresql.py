@@ -16,7 +16,7 @@ import pytest
 from click.testing import CliRunner
 
 import memoradb
-from memoradb.bulk.databases import source
+from memoradb.bulk.readers.databases import reader as source
 from memoradb.cli.transfer import import_command
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from tests.bulk.databases import school

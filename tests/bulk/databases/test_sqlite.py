@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from memoradb.bulk.databases import source, sqlite
+from memoradb.bulk.readers.databases import reader as source
+from memoradb.bulk.readers.databases import sqlite
 from memoradb.cli.transfer import import_command
 from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
 from tests.bulk.databases import school

@@ -5,8 +5,8 @@ import pytest
 from pyarrow import parquet
 
 import memoradb
-from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
+from memoradb.bulk.planning.links import Links
 from memoradb.core.errors import ArgumentError
 from tests.cli import command
 

@@ -22,11 +22,11 @@ pytest.importorskip("duckdb")
 import pyarrow as pa
 from pyarrow import parquet
 
-from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
 from memoradb.bulk.open_tables.manifest import read_manifest
 from memoradb.bulk.open_tables.places import place_at
-from memoradb.bulk.parquet import ParquetParts
+from memoradb.bulk.planning.links import Links
+from memoradb.bulk.readers.arrow.parquet import ParquetParts
 from memoradb.memql.lower.schema import Id, Schema
 from tests.bulk.open_tables.incomplete import check_rows_without_both_ends
 

@@ -10,7 +10,7 @@ from unittest.mock import patch
 import pytest
 
 import memoradb
-from memoradb.bulk.file_groups import files_at
+from memoradb.bulk.files.file_groups import files_at
 from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MissingExtra, TablesChanged
 from tests.cli import command
 
@@ -20,10 +20,10 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from memoradb.backup.object_store import ObjectStore
-from memoradb.bulk.links import Links
 from memoradb.bulk.open_tables.describe import describe_tables
 from memoradb.bulk.open_tables.places import place_at
 from memoradb.bulk.open_tables.sources import files_of
+from memoradb.bulk.planning.links import Links
 from tests.bulk.versioned.written import Delta, Iceberg, people, rows_in, rows_of, with_history
 
 each_format = pytest.mark.parametrize("writer", [Delta, Iceberg])

@@ -15,7 +15,7 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.memql.lower.schema import DAYS, ENCODED, EXACT_MAX, LISTED, PARTS, column_type, split_time
 
-from ..table_export import vector_cells
+from ..export.table_export import vector_cells
 
 EMPTY_LIST: Final = "LIST<>"
 

@@ -18,15 +18,15 @@ from memoradb.backup.location import locate
 from memoradb.core.errors import ArgumentError, TablesChanged
 from memoradb.memql.lower.schema import Id, NodeTable, RelationshipTable, Schema
 
-from ..graph_export import Report
-from ..header import Header, parse_headers
-from ..ids import ANY_SPACE
-from ..links import Links, link
-from ..parquet import ParquetParts
-from ..partitions import partition_values, with_constants
-from ..table_source import PANDAS_INDEX
-from ..tables import Derived
-from ..wording import counted_rows
+from ..export.graph_export import Report
+from ..hints import counted_rows
+from ..mapping.header import Header, parse_headers
+from ..planning.links import Links, link
+from ..readers.arrow.parquet import ParquetParts
+from ..readers.arrow.partitions import partition_values, with_constants
+from ..readers.arrow.reader import PANDAS_INDEX
+from ..readers.arrow.tables import Derived
+from ..values.ids import ANY_SPACE
 from .foreign_table import ForeignTable, Origin
 from .key_check import KeyCheck, Keys, key_check, nodes_for
 from .manifest import FORMAT, Manifest, name_of, origin_of, previous, publish

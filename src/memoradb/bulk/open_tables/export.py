@@ -28,7 +28,7 @@ from memoradb.memql.lower.schema import Column, File, NodeTable, RelationshipTab
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, IndexKind
 
-from ..graph_export import Exported, Report
+from ..export.graph_export import Exported, Report
 from . import iceberg
 from .arrays import ARROW_TYPES, EMPTY_LIST, arrays_of, arrow_type, flags_of, items_of
 from .layout import Layout, Layouts, Slot

@@ -13,10 +13,10 @@ from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 from memoradb.memql.lower.schema import Column, File
 
-from ..header import Header, Role
-from ..ids import ANY_SPACE
-from ..parquet import ParquetParts
-from ..tables import TableParts, empty_batch
+from ..mapping.header import Header, Role
+from ..readers.arrow.parquet import ParquetParts
+from ..readers.arrow.tables import TableParts, empty_batch
+from ..values.ids import ANY_SPACE
 from .foreign_columns import (
     checked_flags,
     compute,

@@ -17,8 +17,8 @@ from msgspec.structs import replace
 from memoradb.memql.lower.schema import ENCODED, PARTS, Table, part_suffix
 from memoradb.storage.view import Element
 
-from ..file_groups import NODES, RELATIONSHIPS
-from ..graph_export import file_name
+from ..export.graph_export import file_name
+from ..files.file_groups import NODES, RELATIONSHIPS
 from .arrays import arrow_type
 from .manifest import Manifest
 

@@ -13,9 +13,9 @@ from memoradb.backup.object_store import ObjectStore
 from memoradb.backup.target import Stat
 from memoradb.core.errors import ArgumentError, BackupError
 
-from ..file_groups import data_files, files_at
-from ..versioned.rule import current_files
-from ..versioned.stores import ancestors
+from ..files.file_groups import data_files, files_at
+from ..files.versioned.rule import current_files
+from ..files.versioned.stores import ancestors
 
 _UNFINISHED: Final = "_temporary"
 """The folder in which Spark and Hadoop keep the files of a job until it succeeds."""

@@ -1,0 +1,147 @@
+"""Make the plan of an import from the keys that a database declares. Nothing is guessed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import count
+
+from memoradb.core.errors import ArgumentError
+
+from ..files.file_groups import label_for
+from ..mapping.plan import ColumnNames, ForeignKey, Nodes, Plan, Relationships
+from ..readers.databases.snapshot import Reference, Snapshot, Table
+from ..values.columns import named
+from .links import type_for, type_for_column
+from .undeclared import undeclared
+
+
+def add_declared(plan: Plan, snapshot: Snapshot, note: Callable[[str], None]) -> None:
+    """Add a label for each table to a plan, and a type for each foreign key or join table.
+
+    Raises:
+        ArgumentError: the database has no tables.
+    """
+    if not snapshot.tables:
+        hint = "; ".join(snapshot.notes) or None
+        raise ArgumentError(f"{plan.settings.database} has no tables to import.", hint=hint)
+    tables = {name: snapshot.describe(name) for name in snapshot.tables}
+    tables = {name: _with_usable_references(table, tables, note) for name, table in tables.items()}
+    targets = {reference.table for table in tables.values() for reference in table.references}
+    labels = _labels(tables)
+    for name, table in tables.items():
+        if name not in targets and _only_joins(table, snapshot):
+            plan.relationships.append(_relationships(table, tables, labels))
+            continue
+        plan.nodes.append(Nodes(labels[name], _columns(table.key) if table.key else None, files=[name]))
+        plan.foreign_keys += _foreign_keys(table, tables, labels)
+    plan.unlinked += undeclared(plan, tables)
+    for text in snapshot.notes:
+        note(text)
+    if snapshot.derived:
+        note(f"left out the views and virtual tables {named(snapshot.derived)}; a plan can name them as tables")
+    if len(tables) > 1 and not targets:
+        note("no table declares a foreign key; to link the tables, save a plan and add to its `foreign_keys`")
+
+
+def _with_usable_references(table: Table, tables: Mapping[str, Table], note: Callable[[str], None]) -> Table:
+    """Keep each foreign key once, if what it refers to is read. SQLite accepts one that refers to nothing."""
+    usable: dict[Reference, None] = {}
+    for reference in table.references:
+        target = tables.get(reference.table)
+        unlinked = f"the foreign key {named(reference.columns)} of `{table.name}` makes no links"
+        if target is None:
+            note(f"{unlinked}, since `{reference.table}` is not among the tables")
+        elif len(reference.columns) != len(set(reference.target_columns).intersection(target.columns)):
+            note(f"{unlinked}, since `{reference.table}` lacks the columns that it refers to")
+        else:
+            usable[_in_order_of(target.key, reference)] = None
+    in_order = sorted(usable, key=lambda reference: sorted(map(table.columns.index, reference.columns)))
+    return replace(table, references=tuple(in_order))
+
+
+def _in_order_of(key: tuple[str, ...], reference: Reference) -> Reference:
+    """Return a reference to a primary key with its columns in that key's order, and any other as it is."""
+    if set(key) != set(reference.target_columns):
+        return reference
+    own = dict(zip(reference.target_columns, reference.columns, strict=True))
+    return Reference(tuple(own[column] for column in key), reference.table, key)
+
+
+def _only_joins(table: Table, snapshot: Snapshot) -> bool:
+    """Return whether a table's rows are pairs: two foreign keys are its primary key, or all that it has besides one."""
+    if len(table.references) != 2:
+        return False
+    first, second = (set(reference.columns) for reference in table.references)
+    key = set(table.key)
+    if first <= second or second <= first:
+        return False
+    # Such a table extends another, with one row for each of its rows.
+    if key and (key <= first or key <= second):
+        return False
+    has_surrogate_key = len(key) == 1
+    others = set(table.columns) - first - second - (key if has_surrogate_key else set())
+    if others and key != first | second:
+        return False
+    # A row that lacks an endpoint would be lost as a relationship.
+    return snapshot.count(table.name, null_in=sorted(first | second)) == 0
+
+
+def _relationships(table: Table, tables: Mapping[str, Table], labels: Mapping[str, str]) -> Relationships:
+    start, end = table.references
+    return Relationships(
+        type_for(labels[table.name]),
+        source=labels[start.table],
+        source_column=_columns(start.columns),
+        source_key=_other_key(start, tables),
+        target=labels[end.table],
+        target_column=_columns(end.columns),
+        target_key=_other_key(end, tables),
+        files=[table.name],
+    )
+
+
+def _foreign_keys(table: Table, tables: Mapping[str, Table], labels: Mapping[str, str]) -> list[ForeignKey]:
+    entries: list[ForeignKey] = []
+    for reference in table.references:
+        target = labels[reference.table]
+        column = reference.columns[0] if len(reference.columns) == 1 else _role(reference) or target
+        # Two keys to one table, such as `player1` and `player2`, would otherwise be indistinguishable.
+        type = _unused(type_for_column(column, target), {entry.type for entry in entries if entry.target == target})
+        columns = _columns(reference.columns)
+        entries.append(ForeignKey(type, labels[table.name], columns, target, _other_key(reference, tables)))
+    return entries
+
+
+def _role(reference: Reference) -> str:
+    """Return the prefix by which a foreign key's columns differ from their targets, if there is just one.
+
+    >>> _role(Reference(("year", "home_team_league", "home_team_no"), "team", ("year", "league", "no")))
+    'home_team'
+    """
+    pairs = zip(reference.columns, reference.target_columns, strict=True)
+    prefixes = {own.removesuffix(target) if own.endswith(target) else "" for own, target in pairs if own != target}
+    return prefixes.pop().rstrip("_") if len(prefixes) == 1 else ""
+
+
+def _labels(tables: Iterable[str]) -> dict[str, str]:
+    """Return the label of each table. Names such as ``order_line`` and ``OrderLine`` must not share one."""
+    labels: dict[str, str] = {}
+    for name in tables:
+        labels[name] = _unused(label_for(name), labels.values())
+    return labels
+
+
+def _unused(name: str, taken: Collection[str]) -> str:
+    if name not in taken:
+        return name
+    return next(numbered for number in count(2) if (numbered := f"{name}_{number}") not in taken)
+
+
+def _other_key(reference: Reference, tables: Mapping[str, Table]) -> ColumnNames | None:
+    """Return the columns that a foreign key refers to, unless they are the primary key."""
+    return None if reference.target_columns == tables[reference.table].key else _columns(reference.target_columns)
+
+
+def _columns(names: Sequence[str]) -> ColumnNames:
+    return names[0] if len(names) == 1 else tuple(names)

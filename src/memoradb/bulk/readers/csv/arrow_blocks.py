@@ -1,0 +1,224 @@
+"""The fast path for CSV: parse a block with pyarrow, and give up if anything in it is unusual.
+
+The usual columns avoid ``to_numpy`` and Python operands, for which pyarrow imports pandas, which takes half a second.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any, Final
+
+import numpy as np
+import pyarrow
+import pyarrow.compute
+import pyarrow.csv as arrow_csv
+
+from memoradb.core.calendar import SECOND_NS
+from memoradb.core.columns import Column, IntArray, ListColumn, TypedColumn, take_or_null
+from memoradb.core.csv_records import Dialect
+from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.temporal_arrays import Declined
+from memoradb.core.temporal_columns import datetimes_at
+from memoradb.core.temporal_parse import parse_zone
+from memoradb.core.temporal_texts import parse_moments
+from memoradb.storage.arrow import column_of
+
+from ...mapping.header import Field, Role, reader_of, spread
+from ...values.ids import Keys
+from ...values.text_values import INTEGER_BITS, Parser, default_zone
+from ...values.type_guesses_arrow import ArrowTexts
+
+compute: Any = pyarrow.compute
+"""Typed as ``Any`` because its functions are generated at import time."""
+
+_TYPES: Final[dict[str, pyarrow.DataType]] = {
+    "byte": pyarrow.int8(),
+    "short": pyarrow.int16(),
+    "int": pyarrow.int32(),
+    "long": pyarrow.int64(),
+    "float": pyarrow.float64(),
+    "double": pyarrow.float64(),
+    "boolean": pyarrow.bool_(),
+    "date": pyarrow.date32(),
+    "localdatetime": pyarrow.timestamp("ns"),
+}
+"""Types that Arrow parses itself. It accepts a subset of what our parsers accept, with equal results."""
+_ITEMS: Final = frozenset(("byte", "short", "int", "long", "float", "double"))
+"""Item types of the lists that Arrow parses."""
+_OFFSET: Final = re.compile(r"(?:Z|[+-]\d\d:\d\d)$")
+
+Found = tuple[dict[int, Column], dict[int, Keys], dict[int, tuple[list[str | None], IntArray]], int]
+
+
+class ArrowBlocks:
+    """Parses the blocks of one group of files with pyarrow."""
+
+    def __init__(self, fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> None:
+        self._fields = fields
+        self._array_delimiter = array_delimiter
+        names = [str(i) for i in range(len(fields))]
+        types = {str(i): pyarrow.string() for i in range(len(fields))}
+        for i, field in enumerate(fields):
+            if field.role is Role.PROPERTY and not (field.array or field.spelling) and field.type in _TYPES:
+                types[str(i)] = _TYPES[field.type]
+        self._used = [str(i) for i, field in enumerate(fields) if field.role is not Role.IGNORE]
+        self._texts = [name for name in self._used if types[name] == pyarrow.string()]
+        self._skipped = False
+        self._names = names
+        self._parse = arrow_csv.ParseOptions(
+            delimiter=dialect.delimiter,
+            quote_char=dialect.quote or False,
+            double_quote=True,
+            newlines_in_values=dialect.multiline,
+            ignore_empty_lines=True,
+            invalid_row_handler=self._skip,
+        )
+        self._convert = arrow_csv.ConvertOptions(
+            column_types=types,
+            null_values=[""],
+            strings_can_be_null=True,
+            true_values=["true", "True", "TRUE"],
+            false_values=["false", "False", "FALSE"],
+            check_utf8=True,
+        )
+
+    def _skip(self, row: Any) -> str:
+        self._skipped = True
+        return "skip"
+
+    def _read(self, data: bytes, names: list[str], quoted_nulls: bool) -> pyarrow.Table:
+        self._convert.include_columns, self._convert.quoted_strings_can_be_null = names, quoted_nulls
+        read = arrow_csv.ReadOptions(column_names=self._names, block_size=max(len(data) + 1, 1 << 12))
+        return arrow_csv.read_csv(pyarrow.BufferReader(data), read, self._parse, self._convert)
+
+    def _table(self, data: bytes) -> pyarrow.Table | None:
+        if not data or data.isspace():
+            return None
+        if not data.endswith(b"\n"):
+            data += b"\n"  # otherwise pyarrow treats an empty last field after a quoted one as quoted
+        self._skipped = False
+        try:
+            # `""` is null in a typed column but a value in a text column, and Arrow has one setting for both.
+            table = self._read(data, self._used, quoted_nulls=True)
+            unsure = [name for name in self._texts if table.column(name).null_count]
+            if unsure and (quote := self._parse.quote_char) and f"{quote}{quote}".encode() in data:
+                for name, texts in zip(unsure, self._read(data, unsure, quoted_nulls=False).columns, strict=True):
+                    table = table.set_column(self._used.index(name), name, texts)
+        except pyarrow.ArrowException:
+            return None
+        return None if self._skipped else table
+
+    def texts(self, data: bytes) -> dict[int, ArrowTexts] | None:
+        """Return untyped columns by their number; None to fall back."""
+        table = self._table(data)
+        return None if table is None else {int(name): ArrowTexts(table.column(name)) for name in self._used}
+
+    def columns(self, data: bytes, sample_rows: int | None = None) -> Found | None:
+        """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
+        table = self._table(data)
+        if table is None:
+            return None
+        if sample_rows is not None and table.num_rows > sample_rows:
+            rows = np.array(spread(table.num_rows, sample_rows), np.int64)
+            # pyarrow.array() would import pandas, which takes longer than a small import.
+            table = table.take(pyarrow.Array.from_buffers(pyarrow.int64(), len(rows), [None, pyarrow.py_buffer(rows)]))
+        properties: dict[int, Column] = {}
+        keys: dict[int, Keys] = {}
+        choices: dict[int, tuple[list[str | None], IntArray]] = {}
+        for name in self._used:
+            number = int(name)
+            field = self._fields[number]
+            chunks: Any = table.column(name)
+            array = chunks.chunk(0) if chunks.num_chunks == 1 else chunks.combine_chunks()
+            if isinstance(array, pyarrow.ChunkedArray):
+                array = array.chunk(0) if array.num_chunks else pyarrow.array([], array.type)
+            if field.role in (Role.LABEL, Role.TYPE):
+                choices[number] = _choice(array)
+            elif field.role is not Role.PROPERTY:
+                keys[number] = Keys.of_arrow(array, field.early_split)
+            else:
+                column = self._property(field, array, data)
+                if column is None:
+                    return None
+                properties[number] = column
+        return properties, keys, choices, table.num_rows
+
+    def _property(self, field: Field, array: Any, data: bytes) -> Column | None:
+        if field.array:
+            return self._lists(field, array, data)
+        if field.spelling:
+            if convert := field.spelling.convert:
+                distinct = compute.unique(array)
+                texts = [convert(text) if text and text.strip() else None for text in distinct.to_pylist()]
+                array = pyarrow.array(texts, pyarrow.string()).take(compute.index_in(array, distinct))
+            for pattern, replacement in () if convert else field.spelling.steps:
+                array = compute.replace_substring_regex(array, pattern, replacement)
+            try:
+                array = array.cast(_TYPES[field.spelling.type])
+            except pyarrow.ArrowException:
+                return None
+        if field.type in INTEGER_BITS and _may_be_wrapped(array, data):
+            return None
+        if field.type in _TYPES or field.type in (None, "string"):
+            return column_of(array, field.name)
+        if field.type == "datetime" and (moments := _moments(field, array)) is not None:
+            return moments
+        return _parsed(array, reader_of(field, self._array_delimiter))
+
+    def _lists(self, field: Field, array: Any, data: bytes) -> Column | None:
+        if field.type in _ITEMS and compute.min(compute.binary_length(array)).as_py() != 0:
+            try:
+                items = compute.split_pattern(array, self._array_delimiter)
+                lists = items.cast(pyarrow.list_(_TYPES[field.type]))
+            except pyarrow.ArrowException:
+                return None
+            wrapped = field.type in INTEGER_BITS and _may_be_wrapped(lists.flatten(), data)
+            return None if wrapped else column_of(lists, field.name)
+        return _parsed(array, reader_of(field, self._array_delimiter))
+
+
+def _choice(array: Any) -> tuple[list[str | None], IntArray]:
+    encoded = array.dictionary_encode()
+    options: list[str | None] = encoded.dictionary.to_pylist()
+    codes = _typed(encoded.indices)
+    return [*options, None], codes.data if codes.mask is None else np.where(codes.mask, len(options), codes.data)
+
+
+def _typed(array: Any) -> TypedColumn:
+    column = column_of(array, "")
+    assert isinstance(column, TypedColumn)
+    return column
+
+
+def _moments(field: Field, array: Any) -> Column | None:
+    """Parse datetime strings. Return None if one is invalid or has an unusual form."""
+    if array.null_count == len(array):
+        return None
+    texts = array.drop_null()
+    try:
+        # Arrow is faster, but forgets the offsets, so it gets only texts that all have the same one.
+        suffix = _OFFSET.search(texts[0].as_py())
+        if suffix and compute.all(compute.ends_with(texts, suffix[0])).as_py():
+            instants = _typed(texts.cast(pyarrow.timestamp("ns", "UTC")).cast(pyarrow.int64())).data
+            seconds, fractions = np.divmod(instants, SECOND_NS)
+            moments = datetimes_at(seconds, fractions.astype(np.int32), parse_zone(suffix[0]) or 0)
+        else:
+            moments = parse_moments(texts.to_numpy(zero_copy_only=False).tolist(), default_zone(field.options))
+    except pyarrow.ArrowException, Declined, ArgumentError:
+        return None
+    is_valid = _typed(array.is_valid()).data
+    return take_or_null(moments, np.where(is_valid, np.cumsum(is_valid) - 1, -1))
+
+
+def _may_be_wrapped(integers: Any, data: bytes) -> bool:
+    """Return whether Arrow may have wrapped an overflowing hexadecimal literal to a negative number."""
+    return (compute.min(integers).as_py() or 0) < 0 and (b"0x" in data or b"0X" in data)
+
+
+def _parsed(array: Any, parser: Parser) -> Column | None:
+    """Parse a column value by value, for types that Arrow lacks. Return None if any value is invalid."""
+    try:
+        return ListColumn([None if text is None else parser(text) for text in array.to_pylist()])
+    except MemoraDBError, ValueError:
+        return None
