@@ -127,7 +127,7 @@ def test_only_the_holder_has_the_engine(db: Database, mode: str) -> None:
 
 
 def test_columns_load_alike(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.bulk.loading.statement_loader.STATEMENT_ROWS", 2)
+    monkeypatch.setattr("memoradb.bulk.loading.statement_target.STATEMENT_ROWS", 2)
     columns = {"the `name`": ["Lima", "Oslo", "Rome"], "since": [date(1535, 1, 18), None, None]}
     ids = db.import_nodes(["Big city", "Place"], columns, key="the `name`")
     assert db.import_relationships("NEAR", ids, ids[1:] + ids[:1], {"km": np.array([1.5, 2.5, 3.5])}) == 3

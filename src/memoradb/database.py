@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
     from memoradb.sync.api import Sync
 
-    from .bulk.loading.single_table import BulkLoader
+    from .bulk.loading.single_table import TableLoad
     from .local import LocalBackend
 
 T = TypeVar("T")
@@ -477,15 +477,17 @@ class Database(Imports, Exports, HasMemory):
     def _upgrade_memories(self) -> None:
         self.backend.local().repeat_upgrades()
 
-    def _loader(self) -> BulkLoader:
-        from .bulk.loading.single_table import BulkLoader
+    def _loader(self) -> TableLoad:
+        from .bulk.loading.single_table import TableLoad
 
         if self.backend.role:
-            from .bulk.loading.statement_loader import StatementLoader
+            from .bulk.loading.statement_target import StatementTarget
 
-            return StatementLoader(self._run, self._begin_loading)
+            return TableLoad(StatementTarget(self._run, self._begin_loading), self._run)
+        from .bulk.loading.engine_target import EngineTarget
+
         self._check_import()
-        return BulkLoader(self._storage, self._run)
+        return TableLoad(EngineTarget(self._storage), self._run)
 
     def _begin_loading(self) -> Transaction:
         return Transaction(self.backend, Settings(), Interrupts(), Terms("snapshot"))

@@ -2,7 +2,8 @@
 
 import pytest
 
-from memoradb.bulk.loading.bad_rows import BadRow, BadRows
+from memoradb.bulk.loading.bad_rows import BadRows
+from memoradb.bulk.values.bad_row import BadRow
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
 
 

@@ -2,15 +2,16 @@
 
 import pytest
 
-from memoradb.bulk.mapping.header import Field, reader_of
+from memoradb.bulk.mapping.header import Field
 from memoradb.bulk.readers.csv.arrow_blocks import ArrowBlocks
+from memoradb.bulk.readers.table import Form, Wanted
 from memoradb.core.csv_records import Dialect
 from memoradb.core.temporal_columns import TemporalColumn
 
 
 def read(field, texts):
     data = "".join(f"1,{text}\n" for text in texts).encode()
-    found = ArrowBlocks([Field("id"), field], Dialect(), ";").columns(data)
+    found = ArrowBlocks({1: Wanted(Form.VALUES, field.name, field.column_type)}, 2, Dialect(), ";").columns(data)
     return found and found[0][1]
 
 
@@ -30,7 +31,7 @@ def test_times_equal_those_of_the_scalar_parser(zone, suffixes):
     texts = [start + suffix for start in ("2024-03-31T02:30:00", "2024-10-27 02:30:00") for suffix in suffixes] * 20
     column = read(field, ["", *texts])
     assert isinstance(column, TemporalColumn)
-    assert list(map(str, column.values())) == ["None", *(str(reader_of(field, ";")(text)) for text in texts)]
+    assert list(map(str, column.values())) == ["None", *(str(field.column_type.parser(";")(text)) for text in texts)]
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,11 @@ import pytest
 from memoradb.bulk.files import blocks
 from memoradb.bulk.loading.bad_rows import BadRows
 from memoradb.bulk.loading.graph_import import GraphImport, Report
+from memoradb.bulk.mapping.header import Group
+from memoradb.bulk.planning.links import Links
 from memoradb.bulk.readers.csv.options import CsvOptions
-from memoradb.bulk.readers.csv.reader import CsvGroup, CsvSource
+from memoradb.bulk.readers.csv.reader import CsvReader
+from memoradb.bulk.sources.tables import planned_source
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
@@ -39,8 +42,8 @@ def opened(disk: MemoryVfs) -> Engine:
 
 
 def load(engine: Engine, files: list[str], report: Report = None) -> None:
-    options = CsvOptions()
-    source = CsvSource([CsvGroup(files[:1], (), False, options)], [CsvGroup(files[1:], (), True, options)])
+    groups = [Group(files[:1], (), relationships=False), Group(files[1:], (), relationships=True)]
+    source = planned_source(CsvReader(CsvOptions()), groups, Links())
     GraphImport(engine, source, bad_rows=BadRows(None, 99), resume=True, report=report).run()
 
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.bulk.loading import link_check
+from memoradb.bulk import link_check
 from memoradb.core.errors import TooManyBadRows
 
 TABLES = {"films": "id,title\n1,A\n2,B\n", "shows": "id,film_id\n1,1\n2,8\n3,9\n4,2\n5,\n"}

@@ -188,7 +188,9 @@ def test_a_node_that_was_deleted_meanwhile_ends_the_import(tmp_path, small_parts
 
 def test_files_that_changed_under_an_import_are_noticed(tmp_path, small_parts, monkeypatch):
     files = csv_files(tmp_path)
-    monkeypatch.setattr("memoradb.bulk.readers.csv.reader.file_identity", lambda path: [path])  # hide the change of content
+    monkeypatch.setattr(
+        "memoradb.bulk.sources.identity.file_identity", lambda path: [path]
+    )  # hide the change of content
     with memoradb.open(None) as db:
         with pytest.raises(Stop):
             db.import_csv(**files, bad_tolerance=999, progress=stopping_after(3))

@@ -1,22 +1,100 @@
-"""Notes and errors name the options of ``memoradb import``: quoted for a shell, or as arguments for Python."""
+"""Hints that name an argument of an import. A hint is data, which the interface that runs the import writes out.
+
+A message gets its final text when it is made, so nothing ever rewrites the values that it quotes.
+"""
 
 from __future__ import annotations
 
 import json
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
 from difflib import get_close_matches
+from enum import StrEnum
 from typing import Final
 
-_RENAMED: Final = {"from": "source", "to": "target", "foreign-key": "foreign_keys", "vector": "vectors"}
-_SWITCHES: Final = "guess-types|guess-links|index|dry-run|trim|multiline-fields|resume"
-_QUOTED: Final = r""""[^"]*"|'[^']*'(?:"'"'[^']*')*"""
-_OPTION: Final = re.compile(
-    rf"(?<![\w'`-])--(?:(no-)?({_SWITCHES})|(nodes|relationships|match|key|from|to|foreign-key|label|delimiter|encoding"
-    r"|skip-lines|null|id-property|id-type|dates|vector|bad-tolerance|quote|array-delimiter)"
-    rf"""(?: ({_QUOTED}|\d+|[A-Z]{{4,}}(?![=\w])|\w+-first|string|integer|[^\s=]+=\w+(?:\.[A-Z]+)?))?)(?![\w-])"""
-)
+_OPTION_NAMES: Final = {"source": "from", "target": "to", "foreign_keys": "foreign-key", "vectors": "vector"}
+"""The options that are not spelled like their arguments."""
+
+
+class Interface(StrEnum):
+    """How the user has started an import."""
+
+    COMMAND = "command"
+    PYTHON = "python"
+
+
+_interface: ContextVar[Interface | None] = ContextVar("interface", default=None)
+
+
+@contextmanager
+def hints_for(interface: Interface) -> Generator[None]:
+    """Write hints for an interface, unless an outer block has chosen one: a command calls the Python methods."""
+    token = _interface.set(_interface.get() or interface)
+    try:
+        yield
+    finally:
+        _interface.reset(token)
+
+
+def current_interface() -> Interface:
+    """Return the interface for which hints are written."""
+    return _interface.get() or Interface.COMMAND
+
+
+class Word(str):
+    """A keyword or a placeholder such as ``NAME``, which a shell needs no quotes for."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Use:
+    """An argument of ``Database.import_csv`` and the like, perhaps with a value. A pair is one item of a mapping.
+
+    >>> hints = Use("source", "Bo's id"), Use("trim", False), Use("nodes", ("Person", "a=b.csv")), Use("null")
+    >>> print(*hints)
+    --from "Bo's id" --no-trim --nodes "Person=a=b.csv" --null
+    >>> with hints_for(Interface.PYTHON):
+    ...     print(*hints)
+    source="Bo's id" trim=False nodes={"Person": "a=b.csv"} `null`
+    """
+
+    name: str
+    value: bool | int | str | tuple[str, str] | None = None
+
+    def __str__(self) -> str:
+        return self._as_argument() if current_interface() is Interface.PYTHON else self._as_option()
+
+    def _as_option(self) -> str:
+        name = _OPTION_NAMES.get(self.name, self.name.replace("_", "-"))
+        match self.value:
+            case None | True:
+                return f"--{name}"
+            case False:
+                return f"--no-{name}"
+            case int() | Word():
+                return f"--{name} {self.value}"
+            case (key, Word() as item):
+                return f"--{name} {key}={item}"
+            case (key, item):
+                return f"--{name} {quoted(f'{key}={item}')}"
+            case _:
+                return f"--{name} {quoted(self.value)}"
+
+    def _as_argument(self) -> str:
+        match self.value:
+            case None:
+                return f"`{self.name}`"
+            case int():
+                return f"{self.name}={self.value}"
+            case (key, item):
+                return f"{self.name}={json.dumps({key: item}, ensure_ascii=False)}"
+            case _:
+                return f"{self.name}={json.dumps(self.value, ensure_ascii=False)}"
 
 
 def quoted(text: str) -> str:
@@ -29,21 +107,12 @@ def shell_word(text: str) -> str:
     return text if re.fullmatch(r"[\w./:-]+", text) else quoted(text)
 
 
-def option(name: str, value: str) -> str:
-    """Write an option so that it can be pasted.
-
-    >>> print(option("key", "Bo's id"), option("key", "US$"))
-    --key "Bo's id" --key 'US$'
-    """
-    return f"--{name} {quoted(value)}"
-
-
 def counted_rows(count: int) -> str:
     """Put a number of rows into words."""
     return "1 row" if count == 1 else f"{count:,} rows"
 
 
-def no_effect(given: str, reason: str) -> str:
+def no_effect(given: Use | str, reason: str) -> str:
     """Return the note for an option that the import cannot obey."""
     return f"{given} has no effect: {reason}"
 
@@ -55,29 +124,3 @@ def did_you_mean(word: object, known: Iterable[str], noun: str) -> str:
     for alike in get_close_matches(str(word).lower(), by_lower_case, n=1):
         return f"Did you mean `{by_lower_case[alike]}`?"
     return f"The {noun} are {', '.join(f'`{name}`' for name in known)[:500]}." if known else f"There are no {noun}."
-
-
-def in_python(text: str) -> str:
-    """Return a message with arguments in place of options.
-
-    >>> in_python('Pass --nodes LABEL=FILE, --skip-lines 2, --from "a" or --no-trim; see --null.')
-    'Pass nodes={"LABEL": "FILE"}, skip_lines=2, source="a" or trim=False; see `null`.'
-    """
-    return _OPTION.sub(_argument, text)
-
-
-def _argument(found: re.Match[str]) -> str:
-    negation, switch, option, value = found.groups()
-    name = _RENAMED.get(option, switch or option).replace("-", "_")
-    if switch:
-        return f"{name}={not negation}"
-    if value is None:
-        return f"`{name}`"
-    if value.isdigit():
-        return f"{name}={value}"
-    if value.startswith(("'", '"')):
-        (value,) = shlex.split(value) if value[0] == "'" else [value[1:-1]]
-    key, mark, item = value.partition("=")
-    if mark and name in ("nodes", "relationships", "match"):
-        return f"{name}={json.dumps({key: item}, ensure_ascii=False)}"
-    return f"{name}={json.dumps(value, ensure_ascii=False)}"

@@ -4,18 +4,38 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 from memoradb.core.errors import ConfigurationError
 
-from .hints import no_effect
+from .hints import Use, no_effect
 from .loading.graph_import import Report
-from .mapping.header import ARRAY_DELIMITER
 from .mapping.plan import Settings
 from .planning.links import Links
-from .running import Run
+from .readers.csv.options import CsvOptions
+from .values.column_types import ARRAY_DELIMITER
 from .values.options import ValueOptions
+
+
+@dataclass(frozen=True, kw_only=True)
+class Run:
+    """The arguments of ``Database.import_csv`` that concern the run, and not the graph."""
+
+    bad_rows: str | os.PathLike[str] | None
+    bad_tolerance: int
+    resume: bool | None
+    progress: Report
+    dry_run: bool = False
+    save_plan: str | os.PathLike[str] | None = None
+    match: Mapping[str, tuple[str, str] | str] | None = None
+    notes: list[str] = field(default_factory=list)
+    """What was found before the source was made."""
+
+    @property
+    def is_dry(self) -> bool:
+        """Whether nothing is loaded."""
+        return self.dry_run or self.save_plan is not None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,6 +59,7 @@ class ImportOptions:
     vectors: str | Sequence[str] = ()
     id_type: str | None = None
     id_property: str | None = None
+    encoding: str | None = None
     # The run
     dry_run: bool = False
     save_plan: str | os.PathLike[str] | None = None
@@ -50,7 +71,7 @@ class ImportOptions:
     @staticmethod
     def among(arguments: Mapping[str, Any]) -> ImportOptions:
         """Pick the options from the arguments of an import method. Those that it lacks keep their defaults."""
-        names = [field.name for field in fields(ImportOptions)]
+        names = [option.name for option in fields(ImportOptions)]
         return ImportOptions(**{name: arguments[name] for name in names if name in arguments})
 
     def values(self) -> ValueOptions:
@@ -64,7 +85,15 @@ class ImportOptions:
             nulls=texts(self.null),
             dates=self.dates,
             vectors=texts(self.vectors),
+            encoding=self.encoding,
         )
+
+    def csv(
+        self, delimiter: str | None, quote: str | None, multiline: bool | None, skip_lines: int | None
+    ) -> CsvOptions:
+        """Return the options that concern values, together with those of CSV text."""
+        shared = asdict(self.values())
+        return CsvOptions(delimiter=delimiter, quote=quote, multiline=multiline, skip_lines=skip_lines, **shared)
 
     def run(self) -> Run:
         """Return the options that concern the run, with an empty list of notes."""
@@ -95,13 +124,13 @@ class ImportOptions:
     def notes_without_links(self, reason: str) -> list[str]:
         """Return a note for each given option about keys and links, for a source that declares its own."""
         given = {
-            "--key": texts(self.key),
-            "--from": texts(self.source),
-            "--to": texts(self.target),
-            "--foreign-key": texts(self.foreign_keys),
-            "--guess-links": self.guess_links,
+            Use("key"): texts(self.key),
+            Use("source"): texts(self.source),
+            Use("target"): texts(self.target),
+            Use("foreign_keys"): texts(self.foreign_keys),
+            Use("guess_links", True): self.guess_links,
         }
-        return [no_effect(name, reason) for name, value in given.items() if value]
+        return [no_effect(option, reason) for option, value in given.items() if value]
 
 
 def texts(given: str | Sequence[str]) -> tuple[str, ...]:

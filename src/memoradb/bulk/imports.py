@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import wraps
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
 
 from memoradb.core import sections
-from memoradb.core.errors import ConfigurationError, MemoraDBError
+from memoradb.core.errors import ConfigurationError
 from memoradb.core.local_paths import expanded
 from memoradb.core.values import Value
 
@@ -16,14 +16,12 @@ if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
     from .files.file_groups import FileGroups
-    from .import_options import ImportOptions
+    from .import_options import Run
+    from .inputs import Opening
     from .loading.graph_import import Imported
-    from .loading.single_table import BulkLoader
-    from .mapping.plan import Plan
-    from .mapping.rows import Source
+    from .loading.single_table import TableLoad
     from .readers.arrow.tables import TableParts
-    from .running import Run
-    from .values.options import ValueOptions
+    from .running import Input
 
 PathLike: TypeAlias = "str | os.PathLike[str]"
 Frame: TypeAlias = Any
@@ -34,7 +32,6 @@ Match: TypeAlias = "Mapping[str, tuple[str, str] | str] | None"
 Texts: TypeAlias = "str | Sequence[str]"
 Report: TypeAlias = "Callable[[str, float], None] | None"
 
-_KUZU: Final = "the schema of the export says how to read its files"
 FILE_ARGUMENTS: Final = frozenset(
     ("path", "table", "directory", "database", "nodes", "relationships", "bad_rows", "save_plan")
 )
@@ -79,32 +76,20 @@ def _committing[Method: Callable[..., Any]](method: Method) -> Method:
     return cast("Method", run)
 
 
-def _for_python[Method: Callable[..., Any]](method: Method) -> Method:
-    """Decorate an import, so that its notes and errors name arguments. ``for_command`` keeps the command's options."""
-
-    def for_command(*arguments: Any, **named: Any) -> Imported:
-        from .files.workbooks import converted
-
-        try:
-            return method(*arguments, **named)
-        finally:
-            converted.cache_clear()
+def _reading_files[Method: Callable[..., Any]](method: Method) -> Method:
+    """Decorate an import of a whole graph. Its hints name Python's arguments, unless a command has started it."""
 
     @wraps(method)
     def run(*arguments: Any, **named: Any) -> Imported:
-        from dataclasses import replace
-
-        from .hints import in_python
+        from .files.workbooks import converted
+        from .hints import Interface, hints_for
 
         try:
-            done = for_command(*arguments, **named)
-        except MemoraDBError as error:
-            error.message, error.hint = in_python(error.message), error.hint and in_python(error.hint)
-            error.args = (error.message, *error.args[1:])
-            raise
-        return replace(done, notes=tuple(map(in_python, done.notes)), reasons=tuple(map(in_python, done.reasons)))
+            with hints_for(Interface.PYTHON):
+                return method(*arguments, **named)
+        finally:
+            converted.cache_clear()
 
-    run.__dict__["for_command"] = for_command
     return cast("Method", run)
 
 
@@ -129,7 +114,7 @@ class Imports:
         """Raise an error if the database cannot run an import now."""
         raise NotImplementedError
 
-    def _loader(self) -> BulkLoader:
+    def _loader(self) -> TableLoad:
         """Return what loads columns, after the same check."""
         raise NotImplementedError
 
@@ -285,7 +270,7 @@ class Imports:
 
     # --- whole graphs
 
-    @_for_python
+    @_reading_files
     @_committing
     @forwarded
     def import_csv(
@@ -376,57 +361,14 @@ class Imports:
             LimitError: a record exceeds 64 MiB.
         """
         self._check_import()
-        from dataclasses import asdict, replace
-
-        from .files.file_groups import file_groups
-        from .files.table_sets import groups_in
-        from .files.workbooks import split_workbook
         from .import_options import ImportOptions
-        from .mapping.plan import Settings
-        from .readers.csv.options import CsvOptions
-        from .readers.csv.reader import CsvGroup, CsvSource
-        from .sources.kuzu_schema import is_export
-        from .values.frames import is_frame
+        from .inputs import csv_input
 
         given = ImportOptions.among(locals())
-        options = CsvOptions(
-            delimiter=delimiter,
-            quote=quote,
-            multiline=multiline_fields,
-            encoding=encoding,
-            skip_lines=skip_lines,
-            **asdict(given.values()),
-        )
-        nodes, relationships = (list(side) if isinstance(side, Iterator) else side for side in (nodes, relationships))
-        items = [item for side in (nodes, relationships) for _, group in file_groups(side, True) for item in group]
-        if items and all(map(is_frame, items)):
-            done = self._import_tables(directory, nodes, relationships, given)
-            unused = options.notes_without_text("a data frame is no CSV text")
-            return replace(done, notes=(*done.notes, *unused))
-        run = given.run()
-        notes = run.notes
-        links = given.links(Settings.of("csv", options, match, encoding))
-        if directory is not None:
-            if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
-                notes += options.notes_without_text(_KUZU)
-                return self._import_kuzu(os.fspath(directory), given, options, run)
-            nodes, relationships, undecided = groups_in(directory, ("csv",), nodes, relationships, notes)
-            links = replace(links, undecided=tuple(undecided))
-        options.check()
-        node_groups, relationship_groups = file_groups(nodes), file_groups(relationships)
-        paths = [path for _, files in (*node_groups, *relationship_groups) for path in files]
-        if paths and all(map(split_workbook, paths)):
-            notes += replace(options, skip_lines=None).notes_without_text("a workbook has cells, and is no CSV text")
-        if directory is not None and multiline_fields is None:
-            options = replace(options, multiline=True)  # the same as None, but databases store it for resuming
-        tables = CsvSource(
-            [CsvGroup(files, names, False, options) for names, files in node_groups],
-            [CsvGroup(files, names, True, options) for names, files in relationship_groups],
-            links,
-        )
-        return self._import(tables, options.after_parsing(), run)
+        options = given.csv(delimiter, quote, multiline_fields, skip_lines)
+        return self._import(partial(csv_input, directory, nodes, relationships, given, options), given.run())
 
-    @_for_python
+    @_reading_files
     @_committing
     @forwarded
     def import_tables(
@@ -471,52 +413,12 @@ class Imports:
         """
         self._check_import()
         from .import_options import ImportOptions
+        from .inputs import table_input
 
-        return self._import_tables(directory, nodes, relationships, ImportOptions.among(locals()))
+        given = ImportOptions.among(locals())
+        return self._import(partial(table_input, directory, nodes, relationships, given), given.run())
 
-    def _import_tables(
-        self,
-        directory: PathLike | Sequence[PathLike] | None,
-        nodes: FileGroups,
-        relationships: FileGroups,
-        given: ImportOptions,
-    ) -> Imported:
-        from dataclasses import replace
-
-        from .files.addresses import database_among, not_alone
-        from .files.file_groups import file_groups
-        from .files.table_sets import groups_in
-        from .hints import no_effect
-        from .mapping.plan import Plan, Settings
-        from .readers.arrow.reader import TableGroup, TableSource
-        from .sources.kuzu_schema import is_export
-
-        run = given.run()
-        notes = run.notes
-        if not given.array_delimiter:
-            notes.append(no_effect("--array-delimiter", "it is empty"))
-            given = replace(given, array_delimiter=";")
-        options = given.values()
-        if address := database_among(directory):
-            if nodes or relationships:
-                raise not_alone(address)
-            notes += given.notes_without_links("a database declares its keys; to change them, save a plan and edit it")
-            return self._import_database(address, Plan(Settings.of("csv", options, given.match), given.index), run)
-        links = given.links(Settings.of("parquet", options, given.match))
-        if directory is not None:
-            if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
-                return self._import_kuzu(os.fspath(directory), given, options, run)
-            nodes, relationships, undecided = groups_in(directory, ("parquet", "arrow"), nodes, relationships, notes)
-            links = replace(links, undecided=tuple(undecided))
-        tables = TableSource(
-            [TableGroup(files, names, False, options) for names, files in file_groups(nodes, frames=True)],
-            [TableGroup(files, names, True, options) for names, files in file_groups(relationships, frames=True)],
-            links,
-            options,
-        )
-        return self._import(tables, options, run)
-
-    @_for_python
+    @_reading_files
     @_committing
     @forwarded
     def import_jsonl(
@@ -559,20 +461,13 @@ class Imports:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
-        from .files.file_groups import file_groups, paths_of
-        from .import_options import ImportOptions, texts
-        from .mapping.plan import Settings
-        from .sources.json import JsonLines
+        from .import_options import ImportOptions
+        from .inputs import json_input
 
         given = ImportOptions.among(locals())
-        options = given.values()
-        labels = () if label is None else texts(label)
-        links = given.links(Settings.of("jsonl", options, match, encoding))
-        paths = [] if path is None and (nodes or relationships) else paths_of(path)
-        files = JsonLines(paths, labels, options, encoding, file_groups(nodes), file_groups(relationships), links)
-        return self._import(files, options, given.run())
+        return self._import(partial(json_input, path, label, nodes, relationships, given), given.run())
 
-    @_for_python
+    @_reading_files
     @_committing
     @forwarded
     def import_graphml(
@@ -601,15 +496,13 @@ class Imports:
             ArgumentError: a file is not GraphML or declares XML entities. See also ``import_csv``.
         """
         self._check_import()
-        from .files.file_groups import paths_of
         from .import_options import ImportOptions
-        from .sources.graphml import GraphmlFiles
+        from .inputs import graphml_input
 
         given = ImportOptions.among(locals())
-        options = given.values()
-        return self._import(GraphmlFiles(paths_of(path), options, encoding), options, given.run())
+        return self._import(partial(graphml_input, path, given), given.run())
 
-    @_for_python
+    @_reading_files
     @_committing
     @forwarded
     def import_plan(
@@ -635,60 +528,31 @@ class Imports:
         self._check_import()
         from dataclasses import replace
 
-        from .files.addresses import address_of
         from .import_options import ImportOptions
+        from .inputs import plan_input
         from .mapping.plan_file import load
-        from .running import source_of
 
         given = ImportOptions.among(locals())
         plan = load(os.fspath(path))
-        run = replace(given, match=plan.settings.match).run()
-        if plan.settings.database is not None:
-            return self._import_database(address_of(database or plan.settings.database), plan, run)
-        if database is not None:
+        if database is not None and plan.settings.database is None:
             raise ConfigurationError(f"{path} is a plan for files, so give no database beside it.")
-        return self._import(*source_of(plan), run)
+        return self._import(partial(plan_input, plan, database), replace(given, match=plan.settings.match).run())
 
-    def _import_database(self, address: str, plan: Plan, run: Run) -> Imported:
-        """Load a relational database by a plan. One without entries gets those that the database declares."""
-        from contextlib import closing
+    def _import(self, open_input: Callable[[Opening], Input], run: Run) -> Imported:
+        from contextlib import ExitStack
 
-        from .files.addresses import open_snapshot, shown
-        from .planning.declared import add_declared
-        from .readers.csv.options import CsvOptions
-        from .readers.databases.reader import DatabaseSource
-
-        plan.settings.database = shown(address)
-        options = plan.settings.options()
-        if isinstance(options, CsvOptions):
-            run.notes.extend(options.notes_without_text("a database is no CSV text"))
-        with closing(open_snapshot(address)) as snapshot:
-            if not plan.tables:
-                add_declared(plan, snapshot, run.notes.append)
-            return self._import(DatabaseSource(snapshot, address, plan, options), options, run)
-
-    def _import_kuzu(self, directory: str, given: ImportOptions, options: ValueOptions, run: Run) -> Imported:
-        """Load an export of Kuzu, and note the options that its schema overrules."""
-        from .hints import no_effect
-        from .sources.kuzu import kuzu_source
-
-        run.notes.extend(given.notes_without_links(_KUZU))
-        if given.index:
-            run.notes.append(no_effect("--index", _KUZU))
-        if given.array_delimiter != ";":
-            run.notes.append(no_effect("--array-delimiter", _KUZU))
-        return self._import(kuzu_source(directory, options), options, run, has_plan=False)
-
-    def _import(self, source: Source, options: ValueOptions, run: Run, has_plan: bool = True) -> Imported:
         from memoradb.storage.opening.directory import refuse_inside
 
+        from .inputs import Opening
         from .running import run_import
 
-        for path in (run.bad_rows, run.save_plan):
-            if path is not None and self._storage.path is not None:
-                refuse_inside(self._storage.path, os.fspath(path), named=self.path)
-        memories = len(self._storage.snapshot().nodes_with_label("Memory"))
-        done = run_import(self._storage, source, options, run, has_plan)
+        with ExitStack() as resources:
+            input = open_input(Opening(run.notes, resources))
+            for path in (run.bad_rows, run.save_plan):
+                if path is not None and self._storage.path is not None:
+                    refuse_inside(self._storage.path, os.fspath(path), named=self.path)
+            memories = len(self._storage.snapshot().nodes_with_label("Memory"))
+            done = run_import(self._storage, input, run)
         if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
             self._upgrade_memories()
         return done

@@ -14,9 +14,10 @@ from memoradb.core.columns import Column, Kind, StringColumn, TypedColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.storage.view import Element
 
-from ..mapping.header import ARRAY_DELIMITER, COLUMN_TYPES, Slot, slot_name
+from ..values.column_types import ARRAY_DELIMITER
 from ..values.text_values import float_text, written
 from .graph_export import Batch, Exported, Group, Progress, Report, Selection, half_a_pair, write_groups
+from .slots import COLUMN_TYPES, Slot, slot_name
 
 
 class CsvExport:

@@ -20,10 +20,10 @@ from memoradb.core.vector_columns import VectorColumn
 from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element
 
-from ..mapping.header import COLUMN_TYPES, Slot, slot_name
-from ..readers.arrow.tables import require_pyarrow
+from ..values.frames import require_pyarrow
 from ..values.text_values import written
 from .graph_export import Batch, Exported, Group, Progress, Report, Selection, half_a_pair, write_groups
+from .slots import COLUMN_TYPES, Slot, slot_name
 
 _ITEMS: Final = {bool: "boolean", int: "long", float: "double", str: "string"}
 _DATE_MAX: Final = (1 << 31) - 1

@@ -5,16 +5,13 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
 from .blocks import open_file
 from .file_groups import FORMATS, ending_of
 from .urls import is_url, without_password
-
-if TYPE_CHECKING:
-    from ..readers.databases.snapshot import Snapshot
 
 _SQLITE_URL: Final = re.compile(r"^sqlite(?:\+pysqlite)?:///")
 _SQLITE_ENDINGS: Final = (".db", ".db3", ".s3db", ".sqlite", ".sqlite3")
@@ -28,7 +25,7 @@ def is_database(path: str) -> bool:
         return True
     if ending_of(path) in FORMATS or not os.path.isfile(path):
         return False
-    from ..readers.databases.sqlite import is_sqlite  # an import of CSV does not load sqlite3
+    from .sqlite_files import is_sqlite  # an import of CSV does not load sqlite3
 
     return is_sqlite(path)
 
@@ -73,22 +70,6 @@ def not_alone(address: str) -> ArgumentError:
         hint="Give it as the only source of `memoradb import`, without --format, or of import_tables. "
         "To choose its tables or labels, save a plan and edit it.",
     )
-
-
-def open_snapshot(address: str) -> Snapshot:
-    """Connect to a database and begin reading it. The caller closes the result.
-
-    Raises:
-        ArgumentError: the database cannot be read.
-        MissingExtra: SQLAlchemy or the driver is not installed.
-    """
-    if is_url(address):
-        from ..readers.databases.alchemy import AlchemySnapshot
-
-        return AlchemySnapshot(address)
-    from ..readers.databases.sqlite import SqliteSnapshot
-
-    return SqliteSnapshot(address)
 
 
 def _may_be_encrypted(path: str) -> bool:

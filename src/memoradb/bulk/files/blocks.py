@@ -18,6 +18,7 @@ from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 from memoradb.core.text_files import decode_leniently
 
+from ..hints import Use
 from .archives import open_archive, split_archive
 from .workbooks import sheet_at
 
@@ -122,7 +123,7 @@ def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
             return decoder.decode(data, final).encode("utf-8")
         except UnicodeError as error:
             raise ArgumentError(
-                f"{path} is not in the encoding {encoding}: {error}.", hint="Pass --encoding."
+                f"{path} is not in the encoding {encoding}: {error}.", hint=f"Pass {Use('encoding')}."
             ) from error
 
     return decode

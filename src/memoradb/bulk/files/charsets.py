@@ -8,7 +8,7 @@ from typing import Final
 
 from memoradb.core.text_files import Decoder
 
-from ..hints import no_effect
+from ..hints import Use, no_effect
 from .blocks import read_chunks
 
 _SCAN_BYTES: Final = 1 << 16
@@ -24,13 +24,13 @@ def find_encoding(path: str, named: str | None, note: Callable[[str], None] = la
     Raises:
         ArgumentError: the file is binary, or is not Unicode and has no ``named`` encoding.
     """
-    decoder = Decoder(path, named or None, errors="replace" if named else "strict", naming="pass --encoding")
+    decoder = Decoder(path, named or None, errors="replace" if named else "strict", naming=f"pass {Use('encoding')}")
     for text in decoder.pieces(read_chunks(path, _SCAN_BYTES)):
         if not text.isascii():
             break
     found = _plain_name(decoder.encoding)
     if named and found != _plain_name(named):
-        note(no_effect("--encoding", f"the file is {found}"))
+        note(no_effect(Use("encoding"), f"the file is {found}"))
     elif not named and found != "UTF-8":
         note(f"the encoding is {found}")
     return decoder.encoding

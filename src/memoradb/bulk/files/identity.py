@@ -11,7 +11,6 @@ from typing import Final
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 
-from ..readers.arrow.tables import PART_ROWS, TableParts
 from .blocks import READ_ERRORS, open_file, size_of
 
 _SAMPLES: Final = 64
@@ -37,16 +36,3 @@ def file_identity(path: str) -> list[object]:
     except READ_ERRORS as error:
         raise ArgumentError(f"{path} cannot be read: {error}.") from error
     return [os.path.basename(path), size, digest(*samples).hex()]
-
-
-def table_identity(table: TableParts) -> list[object]:
-    """Return hashes of all the data of a table in memory."""
-    import pyarrow
-
-    hashes: list[object] = []
-    for batch in table.batches(PART_ROWS):
-        sink = pyarrow.BufferOutputStream()
-        with pyarrow.ipc.new_stream(sink, batch.schema) as writer:
-            writer.write_batch(batch)
-        hashes.append(digest(sink.getvalue().to_pybytes()).hex())
-    return hashes

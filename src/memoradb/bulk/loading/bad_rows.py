@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import IO, Final
 
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
@@ -13,33 +12,15 @@ from memoradb.storage.disk.vfs import sync_descriptor
 
 from ..files.archives import split_archive
 from ..files.urls import is_url
+from ..hints import Use
+from ..values.bad_row import BadRow
 
 _HEADER: Final = "file,line,reason,row\n"
-_REASON_MAX: Final = 500
-"""Maximum characters of a reported reason."""
 _ROW_MAX: Final = 10_000
 """Maximum characters of a row copied to the report."""
 _SHOWN_MAX: Final = 20
 """Maximum kinds of reasons that are kept for the result."""
 _VALUES: Final = re.compile(r"""'.*'|".*"|\d+""")
-
-
-@dataclass(frozen=True, slots=True)
-class BadRow:
-    """A row that cannot be loaded. ``line`` is the one-based line number, or row number in a table."""
-
-    file: str
-    line: int
-    reason: str
-    row: str = ""
-
-    @property
-    def short_reason(self) -> str:
-        """The reason, truncated because it may quote a very long value."""
-        return self.reason if len(self.reason) <= _REASON_MAX else f"{self.reason[:_REASON_MAX]} ..."
-
-    def __str__(self) -> str:
-        return f"{self.file}:{self.line}: {self.short_reason}"
 
 
 class BadRows:
@@ -122,7 +103,9 @@ class BadRows:
                 loaded = "Nothing of this part was loaded; the parts before it are."
                 raise TooManyBadRows(f"{row}.", hint="\n".join((*self._hints, loaded)))
             allowed = (
-                f" Only {self._tolerance:,} bad rows are tolerated; see --bad-tolerance." if self._tolerance else ""
+                f" Only {self._tolerance:,} bad rows are tolerated; see {Use('bad_tolerance')}."
+                if self._tolerance
+                else ""
             )
             first = self.reasons()[0]  # rows that refer to a bad node are bad too, so the first tends to be the cause
             earlier = f" The first was {first}." if len(self._kinds) > 1 and not first.startswith(str(row)) else ""

@@ -13,22 +13,22 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import chain, islice
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import numpy as np
 
 from memoradb.core import sections
 from memoradb.core.array_sets import is_in
 from memoradb.core.codec import digest
-from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound
+from memoradb.core.columns import IntArray
+from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound, MemoraDBError
 from memoradb.core.serde import encode
 from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES
 from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element
 
@@ -37,13 +37,15 @@ from ..files.identity import file_identity
 from ..files.urls import is_url
 from ..files.versioned.table_files import TableFile
 from ..files.workbooks import split_workbook
-from ..hints import counted_rows, no_effect
+from ..hints import Use, counted_rows, no_effect
 from ..mapping.missing_ends import why_blank
 from ..mapping.plan import Entry, ForeignKey
-from ..mapping.rows import Choice, NodeRows, RelationshipRows, Source, without
+from ..mapping.rows import Counted, NodeRows, RelationshipRows, Source, without
+from ..values.bad_row import BadRow
+from ..values.choices import Choice
 from ..values.ids import ANY_SPACE, IdMap, Keys, NestedKeys, combined, shown, zeros_differ
-from .bad_rows import BadRow, BadRows
-from .fitting import Fitting
+from .bad_rows import BadRows
+from .loader import Groups, Loader, Part
 from .storable import storable
 from .unindexed import UnindexedValues
 
@@ -59,8 +61,6 @@ _OTHER_FILES: Final = "The files are not those that the interrupted import read.
 
 Report = Callable[[str, float], None] | None
 """A progress callback that takes the current phase and the fraction complete."""
-Groups = list[tuple[tuple[str, ...], IntArray | None]]
-"""The rows of a part by their labels or type, as ``Choice.groups`` yields them. They are created in this order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,16 +75,6 @@ class Imported:
     """What was detected, guessed or ignored, and which files had been imported before."""
     reasons: tuple[str, ...] = field(default=(), compare=False)
     """Why rows were left out: the file, line and reason of the first row of each kind."""
-
-
-class Counted(NamedTuple):
-    """What some elements have in common."""
-
-    entry: object
-    """Their entry of the plan, if they have one."""
-    is_node: bool
-    names: tuple[str, ...]
-    """Their labels or type."""
 
 
 @dataclass(slots=True)
@@ -104,6 +94,8 @@ class _Done:
     """If the last part that is counted above is incomplete, its rows that are loaded and those that are not."""
     checksum: str = ""
     """The hash of the rows of these parts, if they come from a database."""
+    alternates_entries: bool = False
+    """Whether the parts of some entries alternate. Up to 0.9.0, they never did."""
 
     def note(self) -> list[Any]:
         """Encode the progress as the value of a graph note."""
@@ -119,6 +111,7 @@ class _Done:
             self.loaded_rows,
             self.pending_rows,
             self.checksum,
+            self.alternates_entries,
         ]
 
     def at(self, row: int, count: int) -> _Done:
@@ -174,6 +167,7 @@ class GraphImport:
         report: Report = None,
         is_dry_run: bool = False,
         checksum: Callable[[], str] = str,
+        alternates_entries: bool = False,
     ) -> None:
         """Prepare an import, and look up the progress of any earlier attempt.
 
@@ -186,11 +180,13 @@ class GraphImport:
             report: the progress callback.
             is_dry_run: whether to read and count all rows without storing any.
             checksum: returns a hash of the rows read so far, for a source whose identity does not cover them.
+            alternates_entries: whether the source yields the parts of some entries in turn.
         """
         self._engine = engine
-        self._fitting = Fitting(engine, self._all_key_bytes)
+        self._loader = Loader(engine, self._all_key_bytes)
         self._source = source
         self._checksum = checksum
+        self._alternates_entries = alternates_entries
         self._bad = bad_rows
         self._report = report
         self._match = {space: _label_and_key(place) for space, place in (match or {}).items()}
@@ -223,13 +219,18 @@ class GraphImport:
         if note is None and resume and _unfinished(self._engine, self._paths):
             raise ConfigurationError(
                 "The interrupted import had other options or another plan, or its files have changed.",
-                hint="Import into a new directory, or start over beside what is there with --no-resume.",
+                hint=_how_to_start_over(),
             )
         if note is None and resume is None and _unfinished(self._engine, self._paths):
             self._notes.append("warning: an interrupted import had loaded some of these rows; they were added again")
         if note is None or resume is False:
             return
         done = _Done.of(note)
+        if resume and not done.finished and done.alternates_entries != self._alternates_entries:
+            raise ConfigurationError(
+                "The import cannot be resumed, since an earlier release loaded its rows in another order.",
+                hint=_how_to_start_over(),
+            )
         if resume:
             self._check_unchanged(done)
             self._done = done
@@ -237,7 +238,8 @@ class GraphImport:
             raise ConfigurationError(
                 f"An import of these files was interrupted after {done.nodes:,} nodes and {done.relationships:,} "
                 "relationships.",
-                hint="Continue it with --resume, or start over beside what is there with --no-resume.",
+                hint=f"Continue it with {Use('resume', True)}, "
+                f"or start over beside what is there with {Use('resume', False)}.",
             )
 
     def _check_unchanged(self, done: _Done) -> None:
@@ -250,7 +252,7 @@ class GraphImport:
         if self._checksum() != done.checksum:
             raise ConfigurationError(
                 "The import cannot be resumed, since the database has changed in the rows that were loaded.",
-                hint="Import into a new directory, or start over beside what is there with --no-resume.",
+                hint=_how_to_start_over(),
             )
 
     @property
@@ -260,7 +262,7 @@ class GraphImport:
 
     def _commit(self, transaction: Transaction, done: _Done) -> None:
         """Commit some rows together with the progress that they make."""
-        done = replace(done, checksum=self._checksum())
+        done = replace(done, checksum=self._checksum(), alternates_entries=self._alternates_entries)
         transaction.view.put_note(self._name, done.note())
         if self._paths and not (self._done.parts or self._done.relationship_parts):
             transaction.view.put_note(UNFINISHED_NOTE + self._name.removeprefix(NOTE), sorted(self._paths))
@@ -314,13 +316,13 @@ class GraphImport:
             if not self._is_dry_run:
                 self._finish(marks)
         finally:
-            self._fitting.hold_keys(0)
+            self._loader.fitting.hold_keys(0)
             self._bad.close()
         done = self._done
         self._engine.settle()
         if not resumed:  # the parts that an earlier attempt loaded may have used them
             for space in sorted(self._match.keys() - self._spaces.keys()):
-                self._notes.append(no_effect("--match", f"no relationship refers to the id space `{space}`"))
+                self._notes.append(no_effect(Use("match"), f"no relationship refers to the id space `{space}`"))
         for type, count in self._skipped.items():
             self._notes.append(f"`{type}`: `skip_unknown` left out {counted_rows(count)} without a known node")
         if not resumed:
@@ -367,7 +369,7 @@ class GraphImport:
     def _hold_keys(self) -> None:
         """Count the id maps towards the memory limit."""
         if not self._is_dry_run:
-            self._fitting.hold_keys(sum(ids.memory_bytes for ids in self._id_maps()))
+            self._loader.fitting.hold_keys(sum(ids.memory_bytes for ids in self._id_maps()))
 
     def _all_key_bytes(self) -> int:
         """Estimate the final size of the id maps. This consumes the remaining node parts, so the import must end."""
@@ -430,23 +432,20 @@ class GraphImport:
             self._done.nodes += rows.count
             return
 
-        def commit(piece: range) -> None:
+        def commit(transaction: Transaction, piece: range, node_ids: list[IntArray]) -> None:
             done = self._done
             earlier = done.parts[:-1] if piece.start else done.parts
             runs = [list(run) for run in done.parts[-1]] if piece.start else []
-            with _Located(rows, piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-                view = transaction.view
-                for labels, at in _within(groups, piece, rows.count):
-                    slots = view.create_nodes(rows.count if at is None else len(at), labels, _of_rows(rows.columns, at))
-                    first = int(view.ids(Element.NODE, slots[:1])[0])
-                    if runs and sum(runs[-1]) == first:
-                        runs[-1][1] += len(slots)  # the ids are contiguous, so most parts have a single run
-                    else:
-                        runs.append([first, len(slots)])
-                done = replace(done, parts=[*earlier, runs], nodes=done.nodes + len(piece))
-                self._commit(transaction, done.at(piece.stop, rows.count))
+            for ids in node_ids:
+                if runs and sum(runs[-1]) == ids[0]:
+                    runs[-1][1] += len(ids)  # the ids are contiguous, so most parts have a single run
+                else:
+                    runs.append([int(ids[0]), len(ids)])
+            done = replace(done, parts=[*earlier, runs], nodes=done.nodes + len(piece))
+            self._commit(transaction, done.at(piece.stop, rows.count))
 
-        self._fitting.write(self._remaining(rows.count), NODE_BYTES, rows.columns, commit)
+        part = Part(rows.count, groups, rows.columns)
+        self._loader.create_nodes(part, self._remaining(rows.count), _PartJournal(rows, commit))
 
     # --- relationships
 
@@ -490,23 +489,15 @@ class GraphImport:
         self._unindexed.see(rows)
 
     def _create_relationships(self, rows: RelationshipRows, sources: IntArray, targets: IntArray) -> None:
-        groups = list(rows.types.groups(rows.count))
+        def commit(transaction: Transaction, piece: range, node_ids: list[IntArray]) -> None:
+            done = replace(self._done, relationships=self._done.relationships + len(piece))
+            if not piece.start:
+                done.relationship_parts += 1
+            self._commit(transaction, done.at(piece.stop, rows.count))
 
-        def commit(piece: range) -> None:
-            with _Located(rows, piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-                view = transaction.view
-                for names, at in _within(groups, piece, rows.count):
-                    starts = view.slots_of_ids(Element.NODE, sources if at is None else sources.take(at))
-                    stops = view.slots_of_ids(Element.NODE, targets if at is None else targets.take(at))
-                    if min(int(starts.min()), int(stops.min())) < 0:
-                        raise EntityNotFound("A node of this import was deleted meanwhile.", detail="NodeNotFound")
-                    view.create_relationships(names[0], starts, stops, _of_rows(rows.columns, at))
-                done = replace(self._done, relationships=self._done.relationships + len(piece))
-                if not piece.start:
-                    done.relationship_parts += 1
-                self._commit(transaction, done.at(piece.stop, rows.count))
-
-        self._fitting.write(self._remaining(rows.count), RELATIONSHIP_BYTES, rows.columns, commit)
+        part = Part(rows.count, list(rows.types.groups(rows.count)), rows.columns)
+        journal = _PartJournal(rows, commit)
+        self._loader.create_relationships(part, sources, targets, self._remaining(rows.count), journal)
 
     def _ends(self, space: str, keys: Keys) -> IntArray:
         """Return the node id for each key, or else -1 or ``_SEVERAL``."""
@@ -580,6 +571,10 @@ class GraphImport:
         self._done.bad, self._done.bad_size = self._bad.count, self._bad.size
 
 
+def _how_to_start_over() -> str:
+    return f"Import into a new directory, or start over beside what is there with {Use('resume', False)}."
+
+
 def _label_and_key(place: tuple[str, str] | str) -> tuple[str, str]:
     match place.split(".", 1) if isinstance(place, str) else place:
         case [str(label), str(key)] if label and key:
@@ -593,51 +588,35 @@ def _key_count(rows: NodeRows) -> int:
     return rows.count * spaces
 
 
-def _within(groups: Groups, piece: range, count: int) -> Iterator[tuple[tuple[str, ...], IntArray | None]]:
-    """Yield the groups of a part of ``count`` rows, restricted to a range of positions in the order of creation."""
-    if len(piece) == count:
-        yield from groups
-        return
-    first = 0
-    for names, at in groups:
-        rows = np.arange(count) if at is None else at
-        taken = rows[max(0, piece.start - first) : max(0, piece.stop - first)]
-        if len(taken):
-            yield names, taken
-        first += len(rows)
+class _PartJournal:
+    """The ``Journal`` of one part."""
 
-
-def _of_rows(columns: Mapping[str, Column], at: IntArray | None) -> Mapping[str, Column]:
-    """Take rows ``at`` (None for all) from each column, dropping columns that become all null."""
-    if at is None:
-        return columns
-    found: dict[str, Column] = {}
-    for name, column in columns.items():
-        taken = column.take(at)
-        nulls = taken.nulls()
-        if nulls is None or not nulls.all():
-            found[name] = taken
-    return found
-
-
-class _Located:
-    """Adds the part's file and first line to a ``ConstraintError`` raised in the block."""
-
-    def __init__(self, rows: NodeRows | RelationshipRows, piece: range) -> None:
+    def __init__(
+        self, rows: NodeRows | RelationshipRows, commit: Callable[[Transaction, range, list[IntArray]], None]
+    ) -> None:
         self._rows = rows
-        self._loaded = f"Only {piece.start:,} rows of this part were" if piece.start else "Nothing of this part was"
+        self._commit = commit
 
-    def __enter__(self) -> None:
-        return None
+    def commit(self, transaction: Transaction, piece: range, node_ids: list[IntArray]) -> None:
+        self._commit(transaction, piece, node_ids)
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: object) -> None:
-        rows = self._rows
-        if isinstance(error, ConstraintError) and rows.count:
-            first = rows.describe(0, "")
-            error.hint = (
-                f"It is in the part that begins at {first.file}:{first.line}. {self._loaded} loaded; the "
-                "parts before it are, and the import can be resumed."
-            )
+    @contextmanager
+    def explaining(self, piece: range) -> Generator[None]:
+        """Add the part's file and first line to a ``ConstraintError``."""
+        try:
+            yield
+        except ConstraintError as error:
+            if self._rows.count:
+                first = self._rows.describe(0, "")
+                loaded = f"Only {piece.start:,} rows of this part were" if piece.start else "Nothing of this part was"
+                error.hint = (
+                    f"It is in the part that begins at {first.file}:{first.line}. {loaded} loaded; the "
+                    "parts before it are, and the import can be resumed."
+                )
+            raise
+
+    def missing_node(self, row: int, id: int) -> MemoraDBError:
+        return EntityNotFound("A node of this import was deleted meanwhile.", detail="NodeNotFound")
 
 
 def _shown(keys: Keys, row: int) -> str:

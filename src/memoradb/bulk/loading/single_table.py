@@ -1,76 +1,88 @@
-"""Load columns into the graph without a statement or Python object per row.
+"""Load one table or data frame as nodes of a label, or as relationships of a type between nodes that exist.
 
-Each part (``tables.PART_ROWS``) is one transaction, or several under a memory limit (see ``fitting``). A failure keeps
-the earlier ones. Errors give the zero-based row. Endpoint keys are resolved against all nodes with the label: through
-an array for dense integers, otherwise by binary search or a dictionary.
+Unlike an import by a plan, such a load compares keys as MemQL does, skips no row and keeps no note. Errors give the
+zero-based row.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, NamedTuple, Protocol
 
-import numpy as np
-
-from memoradb.core import sections
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import (
-    ArgumentError,
-    ConstraintError,
-    EntityNotFound,
-    MemQLError,
-    QueryWarning,
-    TypeMismatch,
-    UniqueViolation,
-)
-from memoradb.core.semantics import check_storable, equivalence_key
+from memoradb.core.errors import ArgumentError, ConstraintError, MemQLError, QueryWarning, TypeMismatch
 from memoradb.core.values import Value
 from memoradb.core.warning import warn_caller
-from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES
-from memoradb.storage.transactions.transaction import Transaction
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
-from ..readers.arrow import tables as parts
+from ..readers.arrow import tables
 from ..readers.arrow.tables import TableParts
 from ..values.columns import Columns, as_column, as_ids, check_name, named
 from ..values.frames import columns_of, is_pandas
 from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
-from .fitting import Fitting
-from .keys import KeyLookup, blank_rows, loaded_before, require_keys
+from .keys import KeyLookup, blank_rows, require_keys
 
 Progress = Callable[[int, int], None] | None
 
 
-class BulkLoader:
-    """Writes columns directly through the storage engine, for one import."""
+class Target(Protocol):
+    """The database that a table is loaded into. ``first_row`` is the number of a part's first row, for errors."""
 
-    def __init__(self, engine: Engine, execute: Execute) -> None:
-        self._engine, self._execute = engine, execute
-        self._fitting = Fitting(engine)
-        self._has_created_nodes = False
+    has_created_nodes: bool
 
-    def _settle(self) -> None:
-        self._engine.settle()
+    def create_constraint(self, label: str, key: str) -> str | None:
+        """Create a uniqueness constraint and return its name, unless there is one."""
+        ...
+
+    def create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
+        """Commit one part of nodes and return their ids."""
+        ...
+
+    def create_relationships(
+        self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
+    ) -> None:
+        """Commit one part of relationships."""
+        ...
+
+    def lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
+        """Return a lookup for at least the ``wanted`` values."""
+        ...
+
+    def settle(self) -> None:
+        """Finish a load."""
+        ...
+
+
+class _Rows(NamedTuple):
+    """A table, in pieces that are each checked as a whole before any of their rows is written."""
+
+    where: str
+    names: Sequence[str]
+    pieces: Iterable[tuple[Columns, int]]
+    total: int = 0
+
+
+class TableLoad:
+    """One call of ``import_nodes``, ``import_relationships``, ``import_parquet`` or ``import_arrow``."""
+
+    def __init__(self, target: Target, execute: Execute) -> None:
+        self._target = target
+        self._execute = execute
 
     # --- nodes
 
-    def nodes(self, tables: TableParts, label: str, key: str | None, progress: Progress) -> int:
+    def nodes(self, table: TableParts, label: str, key: str | None, progress: Progress) -> int:
         """Load nodes from a table, with each column as a property, and return their number."""
         check_name(label, "A label")
         if key is not None:
-            tables.require(key)
+            table.require(key)
         done = 0
         with self._unique((label,), key):
-            for columns, rows in tables.parts(parts.PART_ROWS):
-                _require_key(columns, key, done)
-                self._create_nodes((label,), columns, rows, done)
-                _warn_of_blank_key(columns, key, done)
+            for columns, rows in table.parts(tables.PART_ROWS):
+                self._create_nodes((label,), key, columns, rows, done)
                 done += rows
                 if progress is not None:
-                    progress(done, tables.rows)
-        self._settle()
+                    progress(done, table.rows)
         return done
 
     def node_columns(
@@ -85,109 +97,53 @@ class BulkLoader:
             raise ArgumentError(f"There is no column `{key}` to be the key; there are {named(ready)}.")
         if key is not None and not labels:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
-        _require_key(ready, key, 0)
-        ids: list[int] = []
         with self._unique(labels, key):
-            for start in range(0, rows, parts.PART_ROWS):
-                stop = min(rows, start + parts.PART_ROWS)
-                part = _sliced(ready, range(start, stop))
-                ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
-        self._settle()
-        _warn_of_blank_key(ready, key, 0)
-        return ids
+            parts = self._create_nodes(labels, key, ready, rows, 0)
+        return [id for ids in parts for id in ids.tolist()]
 
-    def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
-        """Commit one part of nodes and return their ids."""
+    def _create_nodes(
+        self, labels: Sequence[str], key: str | None, columns: Columns, rows: int, first_row: int
+    ) -> list[IntArray]:
+        """Check the keys of some rows, commit them in parts, and return the ids of each part."""
+        _require_key(columns, key, first_row)
         ids: list[IntArray] = []
-
-        def commit(piece: range) -> None:
-            ids.append(self._commit_nodes(labels, _sliced(columns, piece), len(piece), first_row + piece.start))
-            self._has_created_nodes |= len(piece) > 0
-
-        self._fitting.write(range(rows), NODE_BYTES, columns, commit)
-        return np.concatenate(ids)
-
-    def _commit_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
-        try:
-            with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-                with _rows_in_errors(columns, first_row):
-                    slots = transaction.view.create_nodes(rows, labels, columns)
-                ids = transaction.view.ids(Element.NODE, slots)
-                transaction.commit()
-                return ids
-        except UniqueViolation as error:
-            raise self._located(error, labels, columns, first_row) from None
-
-    def _located(
-        self, error: UniqueViolation, labels: Sequence[str], columns: Columns, first_row: int
-    ) -> UniqueViolation:
-        """Return a violation that names the first row duplicating an earlier row or an existing node."""
-        view = self._engine.snapshot()
-        for index in view.indexes():
-            if not index.kind.is_unique or index.element is not Element.NODE or len(index.keys) != 1:
-                continue
-            if index.labels[0] not in labels or index.keys[0] not in columns:
-                continue
-            label, name = index.labels[0], index.keys[0]
-            slots = np.asarray(view.nodes_with_label(label).to_array(), np.int64)
-            held = {equivalence_key(v): None for v in view.property(Element.NODE, slots, name).values()}
-            seen: dict[Any, int | None] = dict(held)
-            for row, value in enumerate(columns[name].values()):
-                if value is None:
-                    continue
-                known = equivalence_key(value)
-                if known in seen:
-                    other = seen[known]
-                    where = "an existing node" if other is None else f"row {first_row + other}"
-                    return UniqueViolation(
-                        f"Row {first_row + row}: `{name}` is {value!r}, which {where} has as (:{label} {{{name}}}).",
-                        hint=f"{loaded_before(first_row)} `{name}` must be unique among the nodes `{label}`. "
-                        "Choose another key, or use MERGE to update nodes. If the values may repeat, leave `key` out "
-                        "and drop any unique constraint on them.",
-                    )
-                seen[known] = row
-        return error
+        for part in _parts(rows, tables.PART_ROWS):
+            ids.append(self._target.create_nodes(labels, _slice(columns, part), len(part), first_row + part.start))
+        _warn_of_blank_key(columns, key, first_row)
+        return ids
 
     @contextmanager
     def _unique(self, labels: Sequence[str], key: str | None) -> Generator[None]:
         """Make ``key`` unique in the first label. A load that fails without any node leaves no new constraint."""
-        name = None if key is None else self._create_constraint(labels[0], key)
+        name = None if key is None else self._target.create_constraint(labels[0], key)
         try:
             yield
         except ConstraintError, MemQLError:
-            if name is not None and not self._has_created_nodes:
+            if name is not None and not self._target.has_created_nodes:
                 self._execute("DROP CONSTRAINT $name IF EXISTS", {"name": name})
             raise
-
-    def _create_constraint(self, label: str, key: str) -> str | None:
-        """Create a uniqueness constraint and return its name, unless there is one."""
-        view = self._engine.snapshot()
-        for index in view.indexes():
-            same = index.element is Element.NODE and index.labels == (label,) and index.keys == (key,)
-            if same and index.kind.is_unique:
-                return None
-        definition = IndexDefinition(f"unique_{label}_{key}", IndexKind.UNIQUE, Element.NODE, (label,), (key,))
-        with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-            transaction.view.create_index(definition)
-            transaction.commit()
-        return definition.name
+        self._target.settle()
 
     # --- relationships
 
-    def relationships(
-        self,
-        tables: TableParts,
-        type: str,
-        source: object,
-        target: object,
-        progress: Progress,
-    ) -> int:
+    def relationships(self, table: TableParts, type: str, source: object, target: object, progress: Progress) -> int:
         """Load relationships from a table with the keys of their endpoints, and return their number."""
         check_name(type, "A relationship type")
-        start = parse_endpoint("source", source, tables.names, tables.where)
-        end = parse_endpoint("target", target, tables.names, tables.where)
+        rows = _Rows(table.where, table.names, table.parts(tables.RELATIONSHIP_PART_ROWS), table.rows)
+        return self._by_keys(rows, type, source, target, progress)
+
+    def relationship_frame(self, type: str, frame: Any, source: object, target: object) -> int:
+        """Like ``relationships``, for columns in memory. All keys are looked up before anything is written."""
+        check_name(type, "A relationship type")
+        columns, count = _keyed_columns(frame, [source, target], "")
+        rows = _Rows("The data frame", list(columns), [(columns, count)] if count else [])
+        return self._by_keys(rows, type, source, target, None)
+
+    def _by_keys(self, table: _Rows, type: str, source: object, target: object, progress: Progress) -> int:
+        start = parse_endpoint("source", source, table.names, table.where)
+        end = parse_endpoint("target", target, table.names, table.where)
         done, lookups = 0, None
-        for columns, rows in tables.parts(parts.RELATIONSHIP_PART_ROWS):
+        for columns, rows in table.pieces:
             starts, ends = lookups = lookups or self._lookups(start, end, columns)
             properties = {n: c for n, c in columns.items() if n not in (start.column, end.column)}
             from_ids = starts.ids(columns[start.column], start.column, done)
@@ -195,23 +151,9 @@ class BulkLoader:
             self._create_relationships(type, from_ids, to_ids, properties, done)
             done += rows
             if progress is not None:
-                progress(done, tables.rows)
-        self._settle()
+                progress(done, table.total)
+        self._target.settle()
         return done
-
-    def relationship_frame(self, type: str, frame: Any, source: object, target: object) -> int:
-        """Like ``relationships``, for columns in memory. All keys are looked up before anything is written."""
-        check_name(type, "A relationship type")
-        columns, rows = _keyed_columns(frame, [source, target], "")
-        start = parse_endpoint("source", source, list(columns), "The data frame")
-        end = parse_endpoint("target", target, list(columns), "The data frame")
-        if not rows:
-            return 0
-        starts, ends = self._lookups(start, end, columns)
-        properties = {n: c for n, c in columns.items() if n not in (start.column, end.column)}
-        from_ids = starts.ids(columns[start.column], start.column, 0)
-        to_ids = ends.ids(columns[end.column], end.column, 0)
-        return self._create_in_parts(type, from_ids, to_ids, properties)
 
     def _lookups(self, start: Endpoint, end: Endpoint, columns: Columns) -> tuple[KeyLookup, KeyLookup]:
         starts, ends = columns[start.column], columns[end.column]
@@ -219,22 +161,12 @@ class BulkLoader:
             require_keys(columns[name], f"`{name}`", 0)
         start_key, end_key = node_key_of(start, starts, self._execute), node_key_of(end, ends, self._execute)
         if start_key == end_key:
-            shared = self._lookup(start_key, [starts, ends])
+            shared = self._target.lookup(start_key, [starts, ends])
             return shared, shared
-        return self._lookup(start_key, [starts]), self._lookup(end_key, [ends])
-
-    def _lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
-        """Return a lookup for at least the ``wanted`` values. This one has all nodes, as a table's later parts need."""
-        view = self._engine.snapshot()
-        slots = np.asarray(view.nodes_with_label(key.label).to_array(), np.int64)
-        return KeyLookup(key, view.property(Element.NODE, slots, key.key), view.ids(Element.NODE, slots))
+        return self._target.lookup(start_key, [starts]), self._target.lookup(end_key, [ends])
 
     def relationship_columns(
-        self,
-        type: str,
-        start_ids: Sequence[int],
-        end_ids: Sequence[int],
-        columns: Mapping[str, Sequence[Value]],
+        self, type: str, start_ids: Sequence[int], end_ids: Sequence[int], columns: Mapping[str, Sequence[Value]]
     ) -> int:
         """Load relationships between nodes given by id, and return their number."""
         check_name(type, "A relationship type")
@@ -243,35 +175,23 @@ class BulkLoader:
         ready, rows = columns_of(columns)
         if ready and rows != len(start_ids):
             raise ArgumentError(f"{len(start_ids)} relationships but {rows} rows of properties.")
-        return self._create_in_parts(type, as_ids(start_ids, "start"), as_ids(end_ids, "end"), ready)
-
-    def _create_in_parts(self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns) -> int:
-        for start in range(0, len(from_ids), parts.RELATIONSHIP_PART_ROWS):
-            stop = min(len(from_ids), start + parts.RELATIONSHIP_PART_ROWS)
-            part = _sliced(properties, range(start, stop))
-            self._create_relationships(type, from_ids[start:stop], to_ids[start:stop], part, start)
-        self._settle()
-        return len(from_ids)
+        self._create_relationships(type, as_ids(start_ids, "start"), as_ids(end_ids, "end"), ready, 0)
+        self._target.settle()
+        return len(start_ids)
 
     def _create_relationships(
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
-        """Commit one part of relationships."""
-
-        def commit(piece: range) -> None:
-            columns = _sliced(properties, piece)
-            row = first_row + piece.start
-            with sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-                sources = _slots(transaction, from_ids[piece.start : piece.stop], row)
-                targets = _slots(transaction, to_ids[piece.start : piece.stop], row)
-                with _rows_in_errors(columns, row):
-                    transaction.view.create_relationships(type, sources, targets, columns)
-                transaction.commit()
-
-        self._fitting.write(range(len(from_ids)), RELATIONSHIP_BYTES, properties, commit)
+        for part in _parts(len(from_ids), tables.RELATIONSHIP_PART_ROWS):
+            sources, targets = from_ids[part.start : part.stop], to_ids[part.start : part.stop]
+            self._target.create_relationships(type, sources, targets, _slice(properties, part), first_row + part.start)
 
 
-def _sliced(columns: Columns, rows: range) -> Columns:
+def _parts(rows: int, size: int) -> list[range]:
+    return [range(start, min(rows, start + size)) for start in range(0, rows, size)]
+
+
+def _slice(columns: Columns, rows: range) -> Columns:
     return {name: column.slice(rows.start, rows.stop) for name, column in columns.items()}
 
 
@@ -299,28 +219,3 @@ def _warn_of_blank_key(columns: Columns, key: str | None, first_row: int) -> Non
             "If it means that the key is missing, leave out such rows."
         )
         warn_caller(message, QueryWarning)
-
-
-def _slots(transaction: Transaction, ids: IntArray, first_row: int) -> IntArray:
-    slots = transaction.view.slots_of_ids(Element.NODE, ids)
-    if len(slots) and slots.min() < 0:
-        row = int(np.argmax(slots < 0))
-        raise EntityNotFound(f"Row {first_row + row}: there is no node with id {int(ids[row])}.", detail="NodeNotFound")
-    return slots
-
-
-@contextmanager
-def _rows_in_errors(columns: Columns, first_row: int) -> Iterator[None]:
-    """Add the row and column to a ``TypeMismatch`` raised in the block."""
-    try:
-        yield
-    except TypeMismatch as error:
-        for name, column in columns.items():
-            for row, value in enumerate(column.values()):
-                try:
-                    check_storable(value)
-                except TypeMismatch as found:
-                    raise TypeMismatch(
-                        f"Row {first_row + row}, `{name}`: {found.message}", detail=found.detail, hint=found.hint
-                    ) from None
-        raise error

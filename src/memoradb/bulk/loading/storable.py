@@ -12,20 +12,15 @@ import numpy as np
 
 from memoradb.core.columns import Column, ListColumn
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.limits import PROPERTY_KEY_MAX
-from memoradb.core.semantics import check_storable, is_property_key
+from memoradb.core.semantics import check_storable
 from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 
 from ..mapping.rows import NodeRows, RelationshipRows, without
+from ..values.columns import key_fault
 
 _TEXTS: Final = frozenset((str, type(None)))
 """The value types of most list-backed columns, which need no per-value check."""
-
-
-def key_fault(key: str) -> str | None:
-    """Return why a property key is invalid, or None if it is valid."""
-    return None if is_property_key(key) else f"a property key has 1 to {PROPERTY_KEY_MAX:,} bytes"
 
 
 def storable[R: (NodeRows, RelationshipRows)](rows: R) -> R:

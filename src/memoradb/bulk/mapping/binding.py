@@ -1,369 +1,413 @@
-"""Give the headers of some files the roles that a plan says. Nothing is guessed here.
+"""Bind the entries of a plan to the columns of their tables, and refuse a plan that does not fit. Nothing is guessed.
 
 Values are read only to find the members of the objects in a nested array.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
 
 from ..hints import did_you_mean
-from ..planning.links import ENDS, foreign_key_header, id_space, key_place, number_rows, set_key, without_rereads
+from ..readers.table import Form, Reader, Table, Wanted
 from ..values.ids import ANY_SPACE
-from ..values.names import plain_name
-from .header import IGNORED, NO_MAPPING, Field, Header, Role, check_header, parse_field
-from .nested_arrays import NestedArray, is_within
-from .plan import (
-    ColumnName,
-    ColumnNames,
-    Entry,
-    ForeignKey,
-    Nodes,
-    Plan,
-    Relationships,
-    TableEntry,
-    columns_in,
-    names_in,
-)
+from .column_names import find_in_table, find_place, find_places, misfit
+from .header import ENDS, IGNORED, Field, Header, Role, check_header, parse_field, without_rereads
+from .mappings import Endpoint, KeyColumns, Mapping, NodeMapping, RelationshipMapping, RowNumbers
+from .nested_arrays import MEMBERS_MAX, NestedArray, is_within
+from .plan import ColumnNames, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, columns_in, names_in
 
-Tables = Mapping[TableEntry, Sequence[Header]]
-"""The headers of the files of each entry, as their reader has parsed them."""
+type Tables = dict[TableEntry, list[Header]]
+"""What the column names of each entry's tables say."""
 
 _NAME_THE_ENDS: Final = "Name both endpoints with `from`, `from_column`, `to` and `to_column`."
 
 
-class _Endpoint(NamedTuple):
+class _Side(NamedTuple):
     """What an entry says of the start or the end of its relationships."""
 
     role: Role
-    nodes: str | None
-    column: ColumnNames | None
-    key: ColumnNames | None
-    split: str | None
+    nodes: str | None = None
+    column: ColumnNames | None = None
+    key: ColumnNames | None = None
+    split: str | None = None
 
 
-def apply(plan: Plan, tables: Tables, read: Callable[[Header], Iterator[Any]]) -> list[Header]:
-    """Return the completed headers, with one more for each foreign key. ``read`` yields the parts of a file.
+def bind(plan: Plan, tables: Tables, reader: Reader) -> list[Mapping]:
+    """Return a mapping for each entry and table, in the order of loading.
 
     Raises:
         ArgumentError: the plan does not fit the files.
     """
-    applier = _Applier(plan, tables, read)
-    for entry in plan.tables:
-        for header in tables[entry]:
-            applier.complete(entry, header)
-    for entry in plan.relationships:
-        for header in tables[entry]:
-            applier.set_ends(entry, header)
-    headers = without_rereads([header for entry in plan.tables for header in tables[entry]])
-    for header in headers:
-        try:
-            check_header(header, _NAME_THE_ENDS)
-        except ArgumentError as error:
-            raise _error(header.entry, error.message, error.hint) from None
+    binder = _Binder(plan, reader)
+    headers = set(without_rereads([header for entry in plan.tables for header in tables[entry]]))
+    pairs = [(entry, header) for entry in plan.tables for header in tables[entry] if header in headers]
+    # Nodes come first, since endpoints refer to them.
+    begun = [binder.begin(entry, header, tables[entry]) for entry, header in pairs]
+    mappings: list[Mapping] = [
+        mapping if isinstance(mapping, NodeMapping) else binder.relationships(mapping) for mapping in begun
+    ]
+    for mapping in mappings:
+        if isinstance(mapping, NodeMapping):
+            _check(mapping)
     for entry in plan.foreign_keys:
-        headers += applier.foreign_key(entry)
-    return list(map(_for_reading, headers))
+        mappings += binder.foreign_key(entry)
+    for mapping in mappings:
+        mapping.select(plan.settings.array_delimiter)
+    return mappings
 
 
-def indexed_keys(
-    headers: Sequence[Header], value_properties: Mapping[str, str], id_property: str | None
-) -> list[tuple[str, str]]:
-    """Return the label and property of each key that completed headers store."""
-    keys: dict[tuple[str, str], None] = {}
-    for header in headers:
-        for field in header.all_fields:
-            if field.creates_nodes:
-                keys[field.space, value_properties[field.space]] = None
-            elif header.names and not header.relationships and _is_stored_key(header, field):
-                if name := field.name or id_property:
-                    keys[header.names[0], name] = None
-    return list(keys)
-
-
-def _is_stored_key(header: Header, field: Field) -> bool:
-    array = header.mapping.array
-    if array is not None and field is header.fields[array.place]:
-        return False
-    return field.role is Role.ID or (field.role is Role.PROPERTY and field.is_key)
-
-
-class _Applier:
-    def __init__(self, plan: Plan, tables: Tables, read: Callable[[Header], Iterator[Any]]) -> None:
-        self._plan = plan
-        self._tables = tables
-        self._read = read
-        self._nodes = [header for entry in plan.nodes for header in tables.get(entry, ()) if not header.relationships]
-        self._new: list[str] = []
+class _Binder:
+    def __init__(self, plan: Plan, reader: Reader) -> None:
+        self._settings = plan.settings
+        self._reader = reader
+        self._nodes: list[NodeMapping] = []
+        self._new_labels: list[str] = []
         """The labels without files."""
-        self._members: dict[tuple[str, str], list[str]] = {}
-        """By file and path, the members of a nested array."""
+        self._members: dict[tuple[Table, str], list[str]] = {}
+        """By table and path, the members of a nested array."""
         for entry in plan.nodes:
             if entry.files:
                 continue
             if entry.columns is not None or entry.each is not None or not isinstance(entry.key, str | int | None):
                 problem = "a label without files has one property, for the value that refers to it."
-                raise _error(entry, problem, "To take its key and `columns` from a table, name that in `files`.")
-            self._new.append(entry.label)
+                raise misfit(entry, problem, "To take its key and `columns` from a table, name that in `files`.")
+            self._new_labels.append(entry.label)
 
-    def complete(self, entry: Nodes | Relationships, header: Header) -> None:
-        """Set what concerns one table alone."""
-        header.entry = entry
+    # --- one table alone
+
+    def begin(self, entry: Nodes | Relationships, header: Header, siblings: Sequence[Header]) -> Mapping:
+        """Bind all but the endpoints. ``siblings`` are the headers of all of the entry's tables."""
+        header = replace(header, fields=list(header.fields))
         if header.is_reread:  # the relationships in a file of APOC
-            return
+            return Mapping(entry=entry, header=header)
+        mapping = (NodeMapping if isinstance(entry, Nodes) else Mapping)(entry=entry, header=header)
         if entry.each is not None:
-            self._add_members(entry, entry.each, header, self._tables[entry])
+            self._add_members(mapping, entry.each, siblings)
         for name, type in entry.types.items():
-            self._set_type(entry, header, _place(entry, header, name), type)
-        if isinstance(entry, Nodes):
-            header.names = tuple(dict.fromkeys((*names_in(entry.label), *header.declared_labels)))
-            if entry.key is not None and header.place(Role.ID) is not None:
-                raise _error(entry, "the header declares the ids.", "Leave out `key`.")
-            places = [] if entry.key is None else _places(entry, header, entry.key)
-            _choose_columns(entry, header, places)
-            if len(places) == 1:
-                set_key(header, places[0])
-            elif places:
-                _add_combination(header, places, replace(IGNORED, key_of=id_space(header)))
-            merges = header.mapping.has_chosen_columns and key_place(header) is not None
-            header.mapping = replace(header.mapping, merges=merges)
-        else:
-            header.relationships, header.names = True, names_in(entry.type)
-            if entry.type_column is not None:
-                place = _place(entry, header, entry.type_column)
-                if place in header.mapping.members:
-                    raise _error(entry, "`type_column` is a column of the table, and not a member of `each`.", None)
-                header.fields[place] = Field(header.fields[place].name, Role.TYPE)
+            self._set_type(mapping, find_place(entry, mapping, name), type)
+        if isinstance(entry, Relationships):
+            _set_types(entry, mapping)
+        elif isinstance(mapping, NodeMapping):
+            self._bind_nodes(entry, mapping)
+        return mapping
 
-    def _add_members(self, entry: Entry, path: str, header: Header, tables: Sequence[Header]) -> None:
-        """Add a column for each member that the items of an array have in any of the ``tables``."""
+    def _bind_nodes(self, entry: Nodes, mapping: NodeMapping) -> None:
+        header, settings = mapping.header, self._settings
+        header.names = tuple(dict.fromkeys((*names_in(entry.label), *header.declared_labels)))
+        declared = header.place(Role.ID)
+        if entry.key is not None and declared is not None:
+            raise misfit(entry, "the header declares the ids.", "Leave out `key`.")
+        places = () if entry.key is None else find_places(entry, mapping, entry.key)
+        _choose_columns(entry, mapping, places)
+        if len(places) == 1 and header.fields[places[0]].role is not Role.PROPERTY:
+            header.fields[places[0]] = Field("", Role.ID, space=header.id_space)
+        if places := places or (() if declared is None else (declared,)):
+            mapping.identity = KeyColumns(header.id_space, places)
+            mapping.merges = mapping.has_chosen_columns
+        # A member of JSON is never replaced by the id.
+        is_taken = settings.format == "jsonl" and settings.id_property in header.table.columns
+        mapping.id_property = None if is_taken else settings.id_property
+        if self._reader.types_ids and settings.id_type:
+            mapping.id_type = settings.id_type
+        self._nodes.append(mapping)
+
+    def _set_type(self, mapping: Mapping, place: int, type: str) -> None:
+        entry, fields = mapping.entry, mapping.header.fields
+        if type.lower() == "ignore":
+            fields[place] = IGNORED
+            return
+        if self._settings.format == "jsonl" or place in mapping.members:
+            raise misfit(entry, "JSON has its own types.", "Use `guess_types`, `dates` or `vectors`.")
+        field = parse_field(f"{fields[place].name}:{type}", entry.at)
+        if field.role is not Role.PROPERTY or field.type is None:
+            raise misfit(entry, f"`{type}` is no type.", 'Write one such as "string", "long", "date" or "ignore".')
+        fields[place] = field
+
+    # --- nested arrays
+
+    def _add_members(self, mapping: Mapping, path: str, siblings: Sequence[Header]) -> None:
+        """Add a column for each member that the items of an array have in any of the ``siblings``."""
+        entry, header = mapping.entry, mapping.header
         array = self._array(entry, path, header)
         found: dict[str, None] = {}
-        for table in tables:
-            if (table.at, path) not in self._members:
-                self._members[table.at, path] = self._read_members(self._array(entry, path, table), table)
-            found |= dict.fromkeys(self._members[table.at, path])
-        if not any(is_within(member, path) for member in found):
+        for sibling in siblings:
+            if (sibling.table, path) not in self._members:
+                self._members[sibling.table, path] = _read_members(self._array(entry, path, sibling), sibling)
+            found |= dict.fromkeys(self._members[sibling.table, path])
+        inner = [member for member in found if is_within(member, path)]
+        if not inner:
             hint = "`each` names a column of arrays, or of their JSON text. For a text with separators, use `split`."
-            raise _error(entry, f"no row of {header.where} has an array with items in `{path}`.", hint)
-        members = dict(enumerate(found, len(header.fields)))
+            raise misfit(entry, f"no row of {header.where} has an array with items in `{path}`.", hint)
+        if isinstance(entry, TableEntry) and entry.columns is None and len(inner) > MEMBERS_MAX:
+            problem = f"the objects in `{path}` have more than {MEMBERS_MAX:,} different members."
+            raise misfit(entry, problem, "List those that you want in `columns`.")
+        mapping.array = array
+        mapping.members = dict(enumerate(found, len(header.fields)))
         header.fields[array.place] = _array_field(header.fields[array.place])
         header.fields += (Field(member.removeprefix(f"{path}.")) for member in found)
         header.columns = [*header.columns, *found]
-        header.mapping = replace(header.mapping, array=array, members=members)
 
     def _array(self, entry: Entry, path: str, header: Header) -> NestedArray:
-        around = [column for column in header.columns if is_within(path, column)]
+        around = [column for column in header.table.columns if is_within(path, column)]
         name = max(around, key=len, default=path)
-        options = self._plan.settings.options()
-        return NestedArray(
-            _place_in_header(entry, header, name), name, path, options, holds_nodes=isinstance(entry, Nodes)
-        )
+        place = find_in_table(entry, header, name)
+        return NestedArray(place, name, path, self._settings.options(), holds_nodes=isinstance(entry, Nodes))
 
-    def _read_members(self, array: NestedArray, header: Header) -> list[str]:
-        width = _width(header)
-        fields = [IGNORED] * width
-        fields[array.place] = _array_field(header.fields[array.place])
-        alone = replace(header, columns=header.columns[:width], fields=fields, mapping=NO_MAPPING)
-        members: dict[str, None] = {}
-        for rows in self._read(replace(alone, relationships=False, is_reread=True, first_row_key=None)):
-            for column in rows.columns.values():
-                members |= dict.fromkeys(array.items(column).members)
-        return list(members)
+    # --- tables of relationships
 
-    def _set_type(self, entry: Entry, header: Header, place: int, type: str) -> None:
-        if type.lower() == "ignore":
-            header.fields[place] = IGNORED
-            return
-        if self._plan.settings.format == "jsonl" or place in header.mapping.members:
-            raise _error(entry, "JSON has its own types.", "Use `guess_types`, `dates` or `vectors`.")
-        field = parse_field(f"{header.fields[place].name}:{type}", entry.at)
-        if field.role is not Role.PROPERTY or field.type is None:
-            raise _error(entry, f"`{type}` is no type.", 'Write one such as "string", "long", "date" or "ignore".')
-        header.fields[place] = field
-
-    def set_ends(self, entry: Relationships, header: Header) -> None:
+    def relationships(self, mapping: Mapping) -> RelationshipMapping:
         """Let both endpoints of a table refer to their nodes, and choose its properties from the other columns."""
-        stored = _stored_places(entry, header)
-        in_ends: list[int] = []
-        for side in (
-            _Endpoint(Role.START_ID, entry.source, entry.source_column, entry.source_key, entry.source_split),
-            _Endpoint(Role.END_ID, entry.target, entry.target_column, entry.target_key, entry.target_split),
-        ):
-            if side.column is not None:
-                places = _places(entry, header, side.column)
-                if len(places) == 1 and header.fields[places[0]].role in ENDS:
-                    raise _error(entry, f"`{header.columns[places[0]]}` is an endpoint already.", _NAME_THE_ENDS)
-                end = self._endpoint(entry, header, side, places)
-                if len(places) == 1 and places[0] not in stored:
-                    header.fields[places[0]] = end
-                else:
-                    _add_combination(header, places, end)
-                in_ends += places
-            elif (place := header.place(side.role)) is not None:
-                end = replace(header.fields[place], split=side.split or "", skips_unknown=entry.skip_unknown)
-                header.fields[place] = end if side.nodes is None else self._referring(entry, end, side, 1)
-        for place in in_ends:
-            if place not in stored:
-                _leave_out(header, place)
-        _choose_columns(entry, header, ())
+        entry = mapping.entry
+        if not isinstance(entry, Relationships):  # a file of APOC says it all
+            start, end = (_declared_endpoint(mapping.header, role) for role in ENDS)
+        else:
+            stored = _stored_places(entry, mapping)
+            sides = (
+                _Side(Role.START_ID, entry.source, entry.source_column, entry.source_key, entry.source_split),
+                _Side(Role.END_ID, entry.target, entry.target_column, entry.target_key, entry.target_split),
+            )
+            start, end = (self._bind_side(entry, mapping, side, stored) for side in sides)
+            for place in (place for endpoint in (start, end) if endpoint for place in endpoint.places):
+                if place not in stored:
+                    _leave_out(mapping.header, place)
+            _choose_columns(entry, mapping, ())
+        _check(mapping, start, end)
+        assert start is not None and end is not None, "the header was checked"
+        return RelationshipMapping(**vars(mapping), start=start, end=end)
 
-    def _endpoint(self, entry: Relationships | ForeignKey, header: Header, side: _Endpoint, places: list[int]) -> Field:
-        """Return the field of an endpoint that some columns name."""
+    def _bind_side(
+        self, entry: Relationships, mapping: Mapping, side: _Side, stored: dict[int, str]
+    ) -> Endpoint | None:
+        """Return the endpoint that the entry or else the header names. A column that is only that gets its role."""
+        header = mapping.header
+        if side.column is None:
+            if (endpoint := _declared_endpoint(header, side.role)) is None:
+                return None
+            endpoint = replace(endpoint, split=side.split or "", skips_unknown=entry.skip_unknown)
+            if side.nodes is not None:
+                endpoint = self._refer(entry, endpoint, side)
+            (place,) = endpoint.places
+            header.fields[place] = replace(header.fields[place], space=endpoint.space)
+            return endpoint
+        places = find_places(entry, mapping, side.column)
+        if len(places) == 1 and header.fields[places[0]].role in ENDS:
+            raise misfit(entry, f"`{header.columns[places[0]]}` is an endpoint already.", _NAME_THE_ENDS)
+        endpoint = self._endpoint(entry, header, side, places)
+        if len(places) == 1 and places[0] not in stored:
+            header.fields[places[0]] = Field(endpoint.name, side.role, space=endpoint.space)
+        return endpoint
+
+    def _endpoint(
+        self, entry: Relationships | ForeignKey, header: Header, side: _Side, places: tuple[int, ...]
+    ) -> Endpoint:
+        """Return the endpoint that some columns name."""
         if side.split is not None and (not side.split or len(places) > 1):
-            raise _error(entry, "a split needs one column and a separator.", 'Write it like split = ",".')
+            raise misfit(entry, "a split needs one column and a separator.", 'Write it like split = ",".')
         split = side.split or ""
         if not split and len(places) == 1 and header.fields[places[0]].array:
-            split = self._plan.settings.array_delimiter
+            split = self._settings.array_delimiter
         name = " + ".join(header.fields[place].name or header.columns[place] for place in places)
-        end = Field(name, side.role, split=split, skips_unknown=entry.skip_unknown)
-        return self._referring(entry, end, side, len(places))
+        endpoint = Endpoint(name=name, space="", places=places, split=split, skips_unknown=entry.skip_unknown)
+        return self._refer(entry, endpoint, side)
 
-    def foreign_key(self, entry: ForeignKey) -> Iterator[Header]:
-        """Yield the headers that read a foreign key's tables again, as relationships."""
+    # --- foreign keys
+
+    def foreign_key(self, entry: ForeignKey) -> Iterator[RelationshipMapping]:
+        """Yield the mappings that read a foreign key's tables again, as relationships."""
         if not (tables := self._labelled(entry.source)):
             raise self._unknown_label(entry, entry.source)
         if not entry.type:
-            raise _error(entry, "`type` is empty.", "Give the relationships a type, such as BELONGS_TO.")
-        side = _Endpoint(Role.END_ID, entry.target, entry.column, entry.target_key, entry.split)
+            raise misfit(entry, "`type` is empty.", "Give the relationships a type, such as BELONGS_TO.")
         # Merged nodes may take their properties from several tables, of which only some have this link.
-        tables = [table for table in tables if not table.mapping.merges or self._has_column(entry, table)] or tables
+        tables = [nodes for nodes in tables if not nodes.merges or self._has_column(entry, nodes)] or tables
         for nodes in tables:
-            if key_place(nodes) is None:
-                number_rows(nodes, self._nodes.index(nodes))
-            table = replace(nodes, fields=list(nodes.fields))
-            if entry.each is not None and table.mapping.array is None:
-                self._add_members(entry, entry.each, table, tables)
-            elif table.mapping.array is not None and entry.each not in (None, table.mapping.array.path):
-                problem = f"the nodes of `{entry.source}` are the items of another array."
-                raise _error(entry, problem, f"Read `{entry.each}` with an entry of `relationships`.")
-            places = self._foreign_key_places(entry, table)
-            end = replace(self._endpoint(entry, table, side, places), selects=True, nulls=frozenset(entry.null))
-            stored = _stored_places(entry, table)
-            place = places[0]
-            if len(places) > 1 or place in stored:
-                place = _add_combination(table, places, IGNORED)
-            header = foreign_key_header(table, entry.type, place, end)
-            header.entry = entry
-            header.mapping = replace(table.mapping, other_keys={}, is_reversed=entry.reverse)
-            if (array := table.mapping.array) is not None:
-                header.fields[array.place] = table.fields[array.place]
-            for place, name in stored.items():
-                if header.fields[place].role is not Role.IGNORE:
-                    raise _error(
-                        entry, f"`{table.columns[place]}` is the key of the nodes.", "Leave it out of `columns`."
-                    )
-                header.fields[place] = replace(table.fields[place], name=name, role=Role.PROPERTY)
-            yield header
+            if nodes.identity is None:
+                # Far from real ids and from those of other files, since an end of any label is sought in all.
+                first = -(1 << 62) + (self._nodes.index(nodes) << 46)
+                nodes.identity = RowNumbers(f"the rows of {nodes.header.at}", first)
+            yield self._foreign_key_of(entry, nodes, [other.header for other in tables])
 
-    def _has_column(self, entry: ForeignKey, table: Header) -> bool:
+    def _foreign_key_of(self, entry: ForeignKey, nodes: NodeMapping, siblings: Sequence[Header]) -> RelationshipMapping:
+        assert nodes.identity is not None
+        header = replace(nodes.header, fields=list(nodes.header.fields))
+        mapping = Mapping(entry=entry, header=header, array=nodes.array, members=nodes.members, merges=nodes.merges)
+        if entry.each is not None and nodes.array is None:
+            self._add_members(mapping, entry.each, siblings)
+        elif nodes.array is not None and entry.each not in (None, nodes.array.path):
+            problem = f"the nodes of `{entry.source}` are the items of another array."
+            raise misfit(entry, problem, f"Read `{entry.each}` with an entry of `relationships`.")
+        side = _Side(Role.END_ID, entry.target, entry.column, entry.target_key, entry.split)
+        end = self._endpoint(entry, header, side, self._foreign_key_places(entry, mapping))
+        end = replace(end, is_optional=True, nulls=frozenset(entry.null))
+
+        fields = [IGNORED] * len(header.fields)
+        if len(end.places) == 1:
+            fields[end.places[0]] = Field(end.name, Role.END_ID, space=end.space)
+        if mapping.array is not None:
+            fields[mapping.array.place] = header.fields[mapping.array.place]
+        for place, name in _stored_places(entry, mapping).items():
+            if (place,) == nodes.identity.places:
+                problem = f"`{header.columns[place]}` is the key of the nodes."
+                raise misfit(entry, problem, "Leave it out of `columns`.")
+            fields[place] = replace(header.fields[place], name=name, role=Role.PROPERTY)
+        mapping.header = replace(header, fields=fields, names=(entry.type,), relationships=True, is_reread=True)
+        return RelationshipMapping(**vars(mapping), start=nodes.identity, end=end, is_reversed=entry.reverse)
+
+    def _has_column(self, entry: ForeignKey, nodes: NodeMapping) -> bool:
         try:
             if entry.each is None:
-                _places(entry, table, entry.column)
+                find_places(entry, nodes, entry.column)
             else:
-                self._array(entry, entry.each, table)
+                self._array(entry, entry.each, nodes.header)
         except ArgumentError:
             return False
         return True
 
-    def _foreign_key_places(self, entry: ForeignKey, table: Header) -> list[int]:
+    def _foreign_key_places(self, entry: ForeignKey, mapping: Mapping) -> tuple[int, ...]:
         try:
-            return _places(entry, table, entry.column)
+            return find_places(entry, mapping, entry.column)
         except ArgumentError as error:
-            named = set(columns_in(entry.column))
-            is_in_target = any(named <= set(other.columns) for other in self._labelled(entry.target))
-            if is_in_target and not any(is_within(str(name), column) for name in named for column in table.columns):
+            named, columns = set(columns_in(entry.column)), mapping.header.columns
+            is_in_target = any(named <= set(other.header.columns) for other in self._labelled(entry.target))
+            if is_in_target and not any(is_within(str(name), column) for name in named for column in columns):
                 error.hint = "`from` is the label whose table has the column. `reverse = true` turns the links around."
             raise
 
-    def _labelled(self, label: str) -> list[Header]:
-        return [header for header in self._nodes if label in (*header.names, ":".join(header.names), id_space(header))]
+    # --- the nodes that endpoints refer to
 
-    def _referring(self, entry: Entry, end: Field, side: _Endpoint, width: int) -> Field:
-        """Return an endpoint of ``width`` columns that refers to some nodes, by their key or by other columns."""
-        nodes = side.nodes or ""
-        tables = [header for header in self._nodes if id_space(header) == nodes]
+    def _labelled(self, label: str) -> list[NodeMapping]:
+        def names_of(header: Header) -> tuple[str, ...]:
+            return *header.names, ":".join(header.names), header.id_space
+
+        return [nodes for nodes in self._nodes if label in names_of(nodes.header)]
+
+    def _refer(self, entry: Entry, endpoint: Endpoint, side: _Side) -> Endpoint:
+        """Let an endpoint refer to some nodes, by their key or by other columns."""
+        label = side.nodes or ""
+        tables = [nodes for nodes in self._nodes if nodes.header.id_space == label]
         key_widths = {1}
-        if nodes == ANY_SPACE or (not tables and nodes in self._plan.settings.match):
-            end = replace(end, space=nodes)
-        elif not (tables := tables or self._labelled(nodes)):
-            if nodes not in self._new:
-                raise self._unknown_label(entry, nodes)
-            end = replace(end, space=nodes, creates_nodes=True)
+        if label == ANY_SPACE or (not tables and label in self._settings.match):
+            endpoint = replace(endpoint, space=label)
+        elif not (tables := tables or self._labelled(label)):
+            if label not in self._new_labels:
+                raise self._unknown_label(entry, label)
+            endpoint = replace(endpoint, space=label, creates_nodes=True)
         elif side.key is not None:
-            end = replace(end, space=_by_other_key(entry, tables, side.key))
+            endpoint = replace(endpoint, space=_add_other_key(entry, tables, side.key))
             key_widths = {len(columns_in(side.key))}
         else:
-            end = replace(end, space=id_space(tables[0]))
-            key_widths = {len(_key_places(header)) for header in tables if id_space(header) == end.space}
+            endpoint = replace(endpoint, space=tables[0].header.id_space)
+            key_widths = {len(_key_places(nodes)) for nodes in tables if nodes.header.id_space == endpoint.space}
         if 0 in key_widths:
             hint = "Give its entry a `key`, or name its column here with `to_key` or `from_key`."
-            raise _error(entry, f"`{nodes}` has no key to refer to.", hint)
+            raise misfit(entry, f"`{label}` has no key to refer to.", hint)
+        width = len(endpoint.places)
         if others := key_widths - {width}:
-            problem = f"this link names `{nodes}` by {width} of its columns, but their key has {min(others)}."
-            raise _error(entry, problem, "List a column for each of the key's, in the same order.")
-        return end
+            problem = f"this link names `{label}` by {width} of its columns, but their key has {min(others)}."
+            raise misfit(entry, problem, "List a column for each of the key's, in the same order.")
+        return endpoint
 
     def _unknown_label(self, entry: Entry, label: str) -> ArgumentError:
         if not label:
-            return _error(entry, "an endpoint has no label.", _NAME_THE_ENDS)
-        known = [name for header in self._nodes for name in (*header.names, id_space(header)) if name]
-        hint = did_you_mean(label, [*known, *self._new, *self._plan.settings.match], "labels")
+            return misfit(entry, "an endpoint has no label.", _NAME_THE_ENDS)
+        known = [name for nodes in self._nodes for name in (*nodes.header.names, nodes.header.id_space) if name]
+        hint = did_you_mean(label, [*known, *self._new_labels, *self._settings.match], "labels")
         hint += " To make nodes of the values, add the label to `nodes`, without files."
-        return _error(entry, f"no entry of `nodes` has the label `{label}`.", hint)
+        return misfit(entry, f"no entry of `nodes` has the label `{label}`.", hint)
 
 
-def _by_other_key(entry: Entry, tables: Sequence[Header], key: ColumnNames) -> str:
+def _set_types(entry: Relationships, mapping: Mapping) -> None:
+    header = mapping.header
+    header.relationships = True
+    header.names = names_in(entry.type)
+    if entry.type_column is not None:
+        place = find_place(entry, mapping, entry.type_column)
+        if place in mapping.members:
+            raise misfit(entry, "`type_column` is a column of the table, and not a member of `each`.", None)
+        header.fields[place] = Field(header.fields[place].name, Role.TYPE)
+
+
+def _declared_endpoint(header: Header, role: Role) -> Endpoint | None:
+    if (place := header.place(role)) is None:
+        return None
+    field = header.fields[place]
+    return Endpoint(name=field.name, space=field.space, places=(place,), is_optional=field.selects)
+
+
+def _check(mapping: Mapping, *endpoints: Endpoint | None) -> None:
+    """Check a mapping's header, with a further column for each endpoint that has none of its own."""
+    fields = list(mapping.header.fields)
+    for role, endpoint in zip(ENDS, endpoints, strict=False):
+        if endpoint is not None and [fields[place].role for place in endpoint.places] != [role]:
+            fields.append(Field(endpoint.name, role))
+    try:
+        check_header(replace(mapping.header, fields=fields), _NAME_THE_ENDS)
+    except ArgumentError as error:
+        raise misfit(mapping.entry, error.message, error.hint) from None
+
+
+def _key_places(nodes: NodeMapping) -> tuple[int, ...]:
+    return nodes.identity.places if nodes.identity else ()
+
+
+def _add_other_key(entry: Entry, tables: Sequence[NodeMapping], key: ColumnNames) -> str:
     """Let columns identify some nodes besides their key, and return the id space of their values."""
-    names = [tables[0].columns[place] for place in _places(entry, tables[0], key)]
-    space = f"{id_space(tables[0])}.{'+'.join(names)}"
-    for header in tables:
-        places = _places(entry, header, key)
-        if places == _key_places(header):
-            return id_space(header)
+    first = tables[0].header
+    names = [first.columns[place] for place in find_places(entry, tables[0], key)]
+    space = f"{first.id_space}.{'+'.join(names)}"
+    for nodes in tables:
+        places = find_places(entry, nodes, key)
+        if places == _key_places(nodes):
+            return nodes.header.id_space
         for place in places:
-            if header.fields[place].role is not Role.PROPERTY:
-                raise _error(entry, f"`{header.columns[place]}` is not stored, so nothing can refer to it.", None)
-            header.fields[place] = replace(header.fields[place], is_other_key=True)
-        header.mapping = replace(header.mapping, other_keys={**header.mapping.other_keys, space: tuple(places)})
+            if nodes.header.fields[place].role is not Role.PROPERTY:
+                raise misfit(entry, f"`{nodes.header.columns[place]}` is not stored, so nothing can refer to it.", None)
+        nodes.other_keys[space] = places
     return space
 
 
-def _key_places(header: Header) -> list[int]:
-    """Return the columns that identify the nodes. There may be none."""
-    place = key_place(header)
-    return [] if place is None else list(header.mapping.combinations.get(place, (place,)))
+def _array_field(field: Field) -> Field:
+    """Return the field that reads a column of arrays. Unless its type is a list, its texts stay as they are."""
+    return replace(field, role=Role.PROPERTY) if field.array else Field(field.name or "array", type="string")
+
+
+def _read_members(array: NestedArray, header: Header) -> list[str]:
+    field = _array_field(header.fields[array.place])
+    members: dict[str, None] = {}
+    for batch in header.table.read({array.place: Wanted(Form.TREES, field.name, field.column_type)}):
+        members |= dict.fromkeys(array.member_names(batch.values[array.place]))
+    return list(members)
 
 
 # --- properties
 
 
-def _stored_places(entry: TableEntry | ForeignKey, header: Header) -> dict[int, str]:
+def _stored_places(entry: TableEntry | ForeignKey, mapping: Mapping) -> dict[int, str]:
     """Return the positions of an entry's ``columns``, each with the name of its property."""
+    header = mapping.header
     if not isinstance(entry.columns, dict):
-        places = [_place(entry, header, column) for column in entry.columns or ()]
+        places = [find_place(entry, mapping, column) for column in entry.columns or ()]
         return {place: header.fields[place].name or header.columns[place] for place in places}
     stored: dict[int, str] = {}
     for name, column in entry.columns.items():
-        if stored.setdefault(_place(entry, header, column), name) != name:
-            raise _error(entry, f"`columns` has `{column}` twice.", "A column becomes one property.")
+        if stored.setdefault(find_place(entry, mapping, column), name) != name:
+            raise misfit(entry, f"`columns` has `{column}` twice.", "A column becomes one property.")
     return stored
 
 
-def _choose_columns(entry: TableEntry, header: Header, key: Sequence[int]) -> None:
+def _choose_columns(entry: TableEntry, mapping: Mapping, key: Sequence[int]) -> None:
     """Leave out the properties that an entry with ``columns`` or ``each`` does not store, and name the others."""
-    array = header.mapping.array
+    header, array = mapping.header, mapping.array
     stored = {place: header.fields[place].name for place in key}
     if entry.columns is not None:
-        stored |= _stored_places(entry, header)
+        stored |= _stored_places(entry, mapping)
     elif array is not None:
-        stored |= {
-            i: header.fields[i].name for i, path in header.mapping.members.items() if is_within(path, array.path)
-        }
+        inner = (place for place, path in mapping.members.items() if is_within(path, array.path))
+        stored |= {place: header.fields[place].name for place in inner}
     else:
         return
     names = list(stored.values())
@@ -372,97 +416,14 @@ def _choose_columns(entry: TableEntry, header: Header, key: Sequence[int]) -> No
             continue
         if place not in stored:
             _leave_out(header, place)
-        elif place in header.mapping.members and names.count(stored[place]) > 1:  # such as `id` and `cast.id`
-            header.fields[place] = replace(field, name=header.mapping.members[place])
+        elif place in mapping.members and names.count(stored[place]) > 1:  # such as `id` and `cast.id`
+            header.fields[place] = replace(field, name=mapping.members[place])
         else:
             header.fields[place] = replace(field, name=stored[place])
-    header.mapping = replace(header.mapping, has_chosen_columns=True)
+    mapping.has_chosen_columns = True
 
 
 def _leave_out(header: Header, place: int) -> None:
     """Do not store a column. It keeps its name and type, since a link may still read it."""
     if header.fields[place].role is Role.PROPERTY:
         header.fields[place] = replace(header.fields[place], role=Role.IGNORE)
-
-
-# --- derived columns
-
-
-def _array_field(field: Field) -> Field:
-    """Return the field that reads a column of arrays. Unless its type is a list, its texts stay as they are."""
-    if field.array:
-        return replace(field, role=Role.PROPERTY, is_input=True)
-    return Field(field.name or "array", type="string", is_input=True)
-
-
-def _add_combination(header: Header, places: Sequence[int], field: Field) -> int:
-    """Add a derived column with the id that other columns make together, and return its position."""
-    place = len(header.fields)
-    header.fields.append(field)
-    header.columns = [*header.columns, ""]
-    header.mapping = replace(header.mapping, combinations={**header.mapping.combinations, place: tuple(places)})
-    return place
-
-
-def _width(header: Header) -> int:
-    """Return the number of columns that are not derived."""
-    return len(header.fields) - len(header.mapping.members) - len(header.mapping.combinations)
-
-
-def _for_reading(header: Header) -> Header:
-    """Return a header that reads the parts of its combined keys, and lists only the columns of its file."""
-    fields = list(header.fields)
-    for places in header.mapping.combinations.values():
-        for place in places:
-            role = Role.KEY_PART if fields[place].role is Role.IGNORE else fields[place].role
-            fields[place] = replace(fields[place], role=role, is_input=True)
-    width = _width(header)
-    mapping = replace(header.mapping, fields=fields[width:])
-    return replace(header, columns=header.columns[:width], fields=fields[:width], mapping=mapping)
-
-
-# --- names of columns
-
-
-def _places(entry: Entry, header: Header, names: ColumnNames) -> list[int]:
-    places = [_place(entry, header, column) for column in columns_in(names)]
-    if not places:
-        raise _error(entry, "a key needs at least one column.", None)
-    return places
-
-
-def _place(entry: Entry, header: Header, column: ColumnName) -> int:
-    """Return the position of a column. The files of one table may spell its name in different ways."""
-    for place, path in header.mapping.members.items():
-        if path == column:  # items that are no objects have the name of their array
-            return place
-    place = _place_in_header(entry, header, column)
-    if header.mapping.array is not None and place == header.mapping.array.place:
-        members = ", ".join(f"`{path}`" for path in header.mapping.members.values())
-        raise _error(entry, f"`{column}` holds objects.", f"Name one of their members: {members[:500]}.")
-    return place
-
-
-def _place_in_header(entry: Entry, header: Header, column: ColumnName) -> int:
-    if isinstance(column, int):
-        if 1 <= column <= _width(header):
-            return column - 1
-    else:
-        names = [field.name for field in header.fields]
-        for spellings in (header.columns, names):
-            if column in spellings:
-                return spellings.index(column)
-        if plain_name(column) and plain_name(column) in (plain_names := list(map(plain_name, names))):
-            return plain_names.index(plain_name(column))
-        if member := next((name for name in header.columns if is_within(name, column)), None):
-            hint = "A plan reads values and arrays. To link by the names of members, use keys() in MemQL afterwards."
-            raise _error(entry, f"`{column}` is an object, whose members are columns such as `{member}`.", hint)
-    hint = did_you_mean(column, list(filter(None, header.columns)), "columns")
-    array = next((name for name in header.columns if name and is_within(str(column), name)), None)
-    if array is not None and header.mapping.array is None:
-        hint = f'If `{array}` holds arrays of objects, add each = "{array}".'
-    raise _error(entry, f"{header.where} has no column `{column}`.", hint)
-
-
-def _error(entry: Entry, problem: str, hint: str | None) -> ArgumentError:
-    return ArgumentError(f"{entry.at}: {problem}" if entry.at else problem, hint=hint)

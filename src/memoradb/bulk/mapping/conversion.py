@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
 from typing import Final, TypeAlias
 
 from memoradb.core.columns import Column, ListColumn, StringColumn, lift
-from memoradb.core.errors import MemoraDBError
 from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector, as_floats
 
-from ..hints import counted_rows, no_effect, option
+from ..hints import Use, counted_rows, no_effect
+from ..readers.table import PREVIEW_ROWS
+from ..values.column_types import ColumnType, convert_column
 from ..values.options import ValueOptions
 from ..values.text_values import Parser, dimensions_of, parse_vector
 from ..values.type_guesses import NULL_MARKERS, Guess, guessed_note
-from .header import PREVIEW_ROWS, Field, reader_of
 from .rows import NodeRows, RelationshipRows, Source, without
 
 _Table: TypeAlias = tuple[bool, tuple[str, ...]]
@@ -64,11 +64,16 @@ class Converted:
         options = self._options
         for name in options.vectors:
             if name not in self._vectors_found:
-                yield no_effect(option("vector", name), "no column with that name is stored")
+                yield no_effect(Use("vectors", name), "no column with that name is stored")
         if options.id_property and options.id_property not in self._id_properties:
-            yield no_effect("--id-property", "no table has a key (see --key), or a column has that name already")
+            yield no_effect(
+                Use("id_property"), f"no table has a key (see {Use('key')}), or a column has that name already"
+            )
         if options.id_type and not self._is_id_type_used:
-            yield no_effect("--id-type", "no ids are stored (see --key and --id-property), or headers give their type")
+            yield no_effect(
+                Use("id_type"),
+                f"no ids are stored (see {Use('key')} and {Use('id_property')}), or headers give their type",
+            )
 
     # --- guessed types
 
@@ -97,7 +102,7 @@ class Converted:
             type = guess.spelling.type if guess.spelling else guess.type or "string"
             if type != "string":
                 types[name] = type
-                parser = reader_of(Field(name, type=type, spelling=guess.spelling), self._options.array_delimiter)
+                parser = ColumnType(type, spelling=guess.spelling).parser(self._options.array_delimiter)
                 self._parsers.setdefault(table, {})[name] = parser
             if remark := guess.remark(name, name in types):
                 remarks.append(f"`{name}` {remark}")
@@ -112,9 +117,9 @@ class Converted:
         for name, column in rows.columns.items():
             if name in self._options.vectors:
                 self._vectors_found.add(name)
-                rows.columns[name] = mapped(name, column, _as_vector, wrong)
+                rows.columns[name] = convert_column(name, column, _as_vector, wrong)
             elif parser := self._parsers.get(table, {}).get(name):
-                rows.columns[name] = mapped(name, column, partial(_parsed_if_text, parser), wrong)
+                rows.columns[name] = convert_column(name, column, partial(_parsed_if_text, parser), wrong)
             elif (table, name) not in self._examined and name not in rows.declared:
                 self._advise_vectors(rows, name)
         self._count_markers(rows)
@@ -129,7 +134,7 @@ class Converted:
         for (file, marker), counts in self._markers.items():
             columns = [f"`{name}` ({counted_rows(count)})" for name, count in counts.most_common(_COLUMNS_SHOWN_MAX)]
             more = f" and {len(counts) - len(columns):,} more" if len(counts) > len(columns) else ""
-            way = f"{option('null', marker)} makes it a missing value"
+            way = f"{Use('null', marker)} makes it a missing value"
             yield f"{file}: {marker!r} is stored as text in {', '.join(columns)}{more}; {way}"
 
     def _advise_vectors(self, rows: NodeRows | RelationshipRows, name: str) -> None:
@@ -144,7 +149,7 @@ class Converted:
         # Lists of whole numbers are more often ids or counts.
         way = "to store vectors, add " if any("." in text for text in texts) else "if they are vectors, add "
         holds = f"`{name}` holds lists of {dimensions:,} numbers, which stay text"
-        self._notes[f"{rows.describe(0, '').file}: {holds}; {way}{option('vector', name)}"] = None
+        self._notes[f"{rows.describe(0, '').file}: {holds}; {way}{Use('vectors', name)}"] = None
 
     def _convert_ids(self, rows: NodeRows) -> None:
         """Store ids in the type that was asked for. Those that are no integers stay as they are, with a note."""
@@ -160,7 +165,7 @@ class Converted:
             integers = [key if type(key) is int else value for key, value in zip(keys, values, strict=True)]
             rows.columns[name] = lift(integers)
             if str in map(type, keys):
-                self._notes[f"--id-type does not apply to the ids in `{name}` that are no integers"] = None
+                self._notes[f"{Use('id_type')} does not apply to the ids in `{name}` that are no integers"] = None
 
 
 def _table_of(rows: NodeRows | RelationshipRows) -> _Table:
@@ -183,16 +188,3 @@ def _as_vector(value: Value) -> Value:
     if type(value) is str:
         return parse_vector(value) if value.strip() else None
     return value if isinstance(value, Vector) else Vector(tuple(as_floats(value, "A vector")))
-
-
-def mapped(name: str, column: Column, convert: Callable[[Value], Value], wrong: dict[int, str]) -> Column:
-    """Convert the values of a column. Those that cannot be converted become null, and are added to ``wrong``."""
-    values: list[Value] = []
-    for row, value in enumerate(column.values()):
-        try:
-            values.append(None if value is None else convert(value))
-        except (MemoraDBError, ValueError) as problem:
-            reason = problem.message if isinstance(problem, MemoraDBError) else str(problem)
-            wrong[row] = f"column `{name}`: {reason.removesuffix('.')}"
-            values.append(None)
-    return lift(values)

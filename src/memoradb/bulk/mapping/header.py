@@ -1,6 +1,6 @@
 """The header conventions of Neo4j's import tool, applied to CSV files and tables.
 
-The names of Neptune (``~id``) and APOC (``_labels``) are translated to these. ``links`` completes plain headers.
+The names of Neptune (``~id``) and APOC (``_labels``) are translated to these. A plan completes plain headers.
 
 =====================================  ==============================================================================
 Column name                            Meaning
@@ -26,22 +26,16 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple
 
-from memoradb.core.columns import Kind
 from memoradb.core.errors import ArgumentError
 
-from ..loading.storable import key_fault
-from ..values.spellings import Spelling
-from ..values.text_values import BLANK_TYPES, TYPES, Parser, list_parser, parser_of
-
-if TYPE_CHECKING:
-    from .nested_arrays import NestedArray
-
-PREVIEW_ROWS: Final = 1_000
-"""Rows in the preview of a table."""
-ARRAY_DELIMITER: Final = ";"
-"""The default separator of list items and labels."""
+from ..hints import Use, Word
+from ..readers.table import Table
+from ..values.annotations import ANNOTATED_NAME, NEPTUNE_NAMES, TYPE_ALIASES, is_annotated, is_apoc
+from ..values.column_types import ColumnType
+from ..values.columns import key_fault
+from ..values.text_values import TYPES
 
 
 class Role(Enum):
@@ -54,21 +48,14 @@ class Role(Enum):
     END_ID = "END_ID"
     TYPE = "TYPE"
     IGNORE = "IGNORE"
-    KEY_PART = "KEY_PART"
-    """It is read only to make a key together with other columns. No header can declare this."""
 
 
-_ROLES: Final = {role.value: role for role in Role if role not in (Role.PROPERTY, Role.KEY_PART)}
-ID_ROLES: Final = frozenset((Role.ID, Role.START_ID, Role.END_ID, Role.KEY_PART))
-"""Roles whose values are read as ids."""
+_ROLES: Final = {role.value: role for role in Role if role is not Role.PROPERTY}
+ENDS: Final = (Role.START_ID, Role.END_ID)
 _KEPT: Final = frozenset((Role.PROPERTY, Role.ID))
 """Roles whose column names become property keys."""
 _OF_NODES: Final = frozenset((Role.ID, Role.LABEL))
 _OF_RELATIONSHIPS: Final = frozenset((Role.START_ID, Role.END_ID, Role.TYPE))
-_FIELD: Final = re.compile(
-    r"(?P<name>.*?)(?::(?P<type>[A-Za-z_]+)(?P<array>\[\])?(?:\((?P<space>[^()]*)\))?(?:\{(?P<options>[^{}]*)\})?\s*)?",
-    re.DOTALL,
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,77 +70,36 @@ class Field:
     space: str = ""
     options: Mapping[str, str] = field(default_factory=dict)
     is_guessed: bool = False
-    """Whether a CSV reader takes the type from the values."""
-    spelling: Spelling | None = None
-    """How the values are written, if not in the standard way."""
-    key_of: str | None = None
-    """The id space in which this column, besides its role, identifies the row's node."""
-    is_other_key: bool = False
-    """Whether it is one of the header's ``other_keys``."""
-    is_input: bool = False
-    """Whether a column of the header's ``mapping`` is derived from it."""
-    split: str = ""
-    """For an endpoint, the separator between several ids in one text."""
-    skips_unknown: bool = False
-    """For an endpoint, whether rows that name no node are left out without being bad."""
+    """Whether the header is plain, so that the column's type and its links may be guessed."""
     selects: bool = False
-    """Whether rows without this id belong to something else, rather than being bad."""
-    nulls: frozenset[str] = frozenset()
-    """With ``selects``, the texts that count as no id."""
-    creates_nodes: bool = False
-    """Whether this endpoint's id space has no table, so that its distinct values become the nodes."""
-    is_fallback: bool = False
-    """Whether this endpoint got its id space without an option or a header that names it."""
+    """Whether rows without this id belong to something else, rather than being bad, as in a file of APOC."""
 
     @property
-    def is_key(self) -> bool:
-        """Whether this property identifies the row's node in some id space."""
-        return self.key_of is not None or self.is_other_key or self.is_input
-
-    @property
-    def early_split(self) -> str:
-        """The ``split``, unless another key needs the whole text. A reader may apply it if that is faster."""
-        return "" if self.is_key else self.split
-
-    @property
-    def keeps_nesting(self) -> bool:
-        """Whether a reader must pass on lists and maps as they are, since their JSON text could pass for an id."""
-        return self.role in ID_ROLES or self.key_of is not None or self.is_input
+    def column_type(self) -> ColumnType:
+        """The type by which its texts are parsed."""
+        return ColumnType(self.type, self.array, self.options)
 
 
 IGNORED: Final = Field("", Role.IGNORE)
 
 
-@dataclass(frozen=True, slots=True)
-class RowMapping:
-    """What a plan does to a file's rows before they become elements. Positions are those of ``Header.all_fields``."""
+class Group(NamedTuple):
+    """The files of one table of the user's, and what is known of them before they are opened."""
 
-    array: NestedArray | None = None
-    """The array whose items take the place of the rows."""
-    members: Mapping[int, str] = field(default_factory=dict)
-    """The derived columns that are members of those items, with their paths."""
-    combinations: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
-    """The derived columns that are keys, with the columns that they combine."""
-    fields: Sequence[Field] = ()
-    """The fields of the derived columns. Until a plan is applied in full, they are at the end of the header's own."""
-    other_keys: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
-    """The further id spaces of the nodes, each with the columns of its ids. Unlike a key, they may be missing."""
-    has_chosen_columns: bool = False
-    merges: bool = False
-    """Whether rows with equal keys are one node. For a foreign key, this is said of its table."""
-    is_reversed: bool = False
-    """Whether the start and the end of the relationships are exchanged."""
-
-
-NO_MAPPING: Final = RowMapping()
+    files: Sequence[Any]
+    """Paths, data frames, or the names of tables in a database."""
+    names: tuple[str, ...]
+    """The labels or the type common to all rows."""
+    relationships: bool
+    has_header_line: bool | None = None
+    """None unless a plan says it."""
 
 
 @dataclass(slots=True, eq=False)
-class Header:
-    """How to read one file as nodes or as relationships."""
+class Header[T = Table]:
+    """The role of each column of one table, whose rows are nodes or relationships."""
 
-    origin: Any
-    """The reader's own object for the file."""
+    table: T
     where: str
     """The first file of the group, for notes."""
     columns: Sequence[str]
@@ -165,30 +111,17 @@ class Header:
     """The file and line of the header, for errors."""
     is_reread: bool = False
     """Whether the same rows are also read as nodes."""
-    first_row_key: int | None = None
-    """If the rows are identified by their positions rather than by a column, the id of the first."""
-    sample_rows: int | None = None
-    """If given, a reader may keep only the ``spread`` of so many rows of each part."""
-    is_preview: bool = False
-    """Whether the caller needs only the first rows, so that the first part may be short."""
-    files: Sequence[Any] = ()
-    """All files of its group. The headers of one group have the same object."""
-    has_header_line: bool = True
-    other_label: str = ""
-    """The label with or without the prefix that all tables share, whichever ``names`` does not have."""
-    entry: Any = None
-    """The entry of the plan that has completed it."""
-    mapping: RowMapping = NO_MAPPING
-
-    @property
-    def all_fields(self) -> list[Field]:
-        """The fields of the file's columns, followed by those of the derived columns."""
-        return [*self.fields, *self.mapping.fields]
 
     @property
     def declared_labels(self) -> list[str]:
         """The labels in the options of its id column."""
         return [one.options["label"] for one in self.fields if one.options.get("label")]
+
+    @property
+    def id_space(self) -> str:
+        """The id space of a table of nodes. That of a plain table is named after its labels."""
+        place = self.place(Role.ID)
+        return ":".join(self.names) if place is None else self.fields[place].space
 
     def place(self, role: Role) -> int | None:
         """Return the position of the column with a role."""
@@ -200,8 +133,7 @@ class Header:
         return ", ".join(f"`{name}`" for name in self.columns)[:500]
 
 
-_NEPTUNE: Final = {"~id": ":ID", "~label": ":LABEL", "~from": ":START_ID", "~to": ":END_ID"}
-_NEPTUNE_EDGES: Final = _NEPTUNE | {"~id": ":IGNORE", "~label": ":TYPE"}
+_NEPTUNE_EDGES: Final = NEPTUNE_NAMES | {"~id": ":IGNORE", "~label": ":TYPE"}
 _APOC: Final = {
     "_id": Field("", Role.ID, selects=True),
     "_labels": Field("", Role.LABEL, options={"separator": ":"}),
@@ -209,19 +141,6 @@ _APOC: Final = {
     "_end": Field("", Role.END_ID, selects=True),
     "_type": Field("", Role.TYPE),
 }
-_ALIASES: Final = {"bool": "boolean", "integer": "long"}
-
-
-def is_annotated(columns: Sequence[str]) -> bool:
-    """Return whether any column declares a role or a type."""
-    types = {(found["type"] or "").lower() for name in columns if (found := _FIELD.fullmatch(name.strip()))}
-    return any(t in TYPES or t in _ALIASES or t.upper() in _ROLES for t in types) or any(c in _NEPTUNE for c in columns)
-
-
-def is_apoc(columns: Sequence[str]) -> bool:
-    """Return whether ``apoc.export.csv`` wrote the header. Exports may have properties with the same names."""
-    names = {name.partition(":")[0] for name in columns}
-    return "" not in names and (names >= {"_id", "_labels"} or names >= {"_start", "_end", "_type"})
 
 
 def parse_field(text: str, where: str) -> Field:
@@ -233,7 +152,7 @@ def parse_field(text: str, where: str) -> Field:
     >>> parse_field(":ID(Person)", "f").space, parse_field("a:b:double[]", "f").name
     ('Person', 'a:b')
     """
-    found = _FIELD.fullmatch(text)
+    found = ANNOTATED_NAME.fullmatch(text)
     assert found is not None
     name, type, array, space, options = found.group("name", "type", "array", "space", "options")
     if type is None:
@@ -246,7 +165,7 @@ def parse_field(text: str, where: str) -> Field:
         if array or (space and role in (Role.LABEL, Role.TYPE, Role.IGNORE)):
             raise ArgumentError(f"{where}: `{text}` is no column that there can be.")
         return Field(name.strip(), role, None, space=space or "", options=parsed)
-    kind = _ALIASES.get(type.lower(), type.lower())
+    kind = TYPE_ALIASES.get(type.lower(), type.lower())
     if kind not in TYPES or space not in (None, "single", "set"):
         raise ArgumentError(
             f"{where}: `{text}` has an unknown type `{type}`.",
@@ -298,22 +217,22 @@ def _check_vector_options(options: Mapping[str, str], where: str) -> None:
         )
 
 
-def parse_headers(
-    origin: object,
+def parse_headers[T](
+    table: T,
     where: str,
     columns: Sequence[str],
     names: tuple[str, ...],
     relationships: bool,
     note: Callable[[str], None],
     at: str,
-) -> list[Header]:
+) -> list[Header[T]]:
     """Parse a file's column names. A file of APOC has two headers, one for nodes and one for relationships.
 
     Raises:
         ArgumentError: a column is malformed, or has an unknown type although others declare theirs.
     """
     is_plain, from_apoc = not is_annotated(columns), is_apoc(columns)
-    from_neptune = any(c in _NEPTUNE for c in columns) and not any(c.startswith(":") for c in columns)
+    from_neptune = any(c in NEPTUNE_NAMES for c in columns) and not any(c.startswith(":") for c in columns)
     fields: list[Field] = []
     with_colons: list[str] = []
     for number, name in enumerate(columns, 1):
@@ -321,11 +240,11 @@ def parse_headers(
         if from_apoc and name.partition(":")[0] in _APOC:
             one = _APOC[name.partition(":")[0]]
         elif from_neptune:
-            name = (_NEPTUNE_EDGES if relationships else _NEPTUNE).get(name, name)
+            name = (_NEPTUNE_EDGES if relationships else NEPTUNE_NAMES).get(name, name)
             one = parse_field(name.replace("(set)[]", "[]").replace("\\:", ":"), place)
             if one.type == "date" and not one.array:  # Neptune's Date may have a time
                 one = Field(one.name, is_guessed=True)
-        elif is_plain and (found := _FIELD.fullmatch(name)) and found["name"] and found["type"]:
+        elif is_plain and (found := ANNOTATED_NAME.fullmatch(name)) and found["name"] and found["type"]:
             one = Field(name, is_guessed=True)
             with_colons.append(name)
         else:
@@ -342,9 +261,9 @@ def parse_headers(
         fields.append(one)
     if with_colons:  # the note shows a misspelt type
         note(f"{where}: a colon that no known type follows is part of the name, as in `{with_colons[0]}`")
-    header = Header(origin, where, columns, fields, names, relationships, at)
+    header = Header(table, where, columns, fields, names, relationships, at)
     if from_apoc or from_neptune:
-        ids = "" if relationships else " unless you pass --id-property NAME"
+        ids = "" if relationships else f" unless you pass {Use('id_property', Word('NAME'))}"
         note(f"{where}: the header is {'APOC' if from_apoc else 'Neptune'}'s; its ids are not stored{ids}")
     start = header.place(Role.START_ID)
     if not from_apoc or start is None or header.place(Role.ID) is None:
@@ -354,7 +273,7 @@ def parse_headers(
     return [edges] if relationships else [header, replace(edges, names=(), is_reread=True)]
 
 
-def check_header(header: Header, ends_hint: str) -> None:
+def check_header(header: Header[Any], ends_hint: str) -> None:
     """Raise ``ArgumentError`` if a column is missing, duplicated or not allowed in this kind of file."""
     fields, where, relationships = header.fields, header.at, header.relationships
     wrong = _OF_NODES if relationships else _OF_RELATIONSHIPS
@@ -363,7 +282,7 @@ def check_header(header: Header, ends_hint: str) -> None:
             kind = "relationships" if relationships else "nodes"
             raise ArgumentError(
                 f"{where}, column {number}: a file of {kind} has no column :{one.role.value}.",
-                hint=f"Pass the file as {'--nodes' if relationships else '--relationships'}.",
+                hint=f"Pass the file as {Use('nodes' if relationships else 'relationships')}.",
             )
         fault = key_fault(one.name) if one.name and one.role in _KEPT else None
         if fault is not None:
@@ -392,44 +311,28 @@ def check_header(header: Header, ends_hint: str) -> None:
             seen.add((one.name, one.type, one.array))
 
 
-def reader_of(field: Field, array_delimiter: str) -> Parser:
-    """Return the parser for a column's cells. Blank cells are null, except in string, bytes and list columns.
+def headers_of(table: Table, group: Group, *, is_examined: bool = True) -> list[Header]:
+    """Return what a table's column names say. Unless it ``is_examined``, nothing will be guessed from plain ones.
 
-    >>> reader_of(Field("age", type="int"), ";")(" "), reader_of(Field("ages", type="int", array=True), ";")("1;2")
-    (None, [1, 2])
+    Raises:
+        ArgumentError: a name is malformed, or a column that is not ignored has a type that cannot be read.
     """
-    parser = parser_of(field.type or "string", field.options)
-    if field.array:
-        return list_parser(parser, array_delimiter)
-    if field.type in BLANK_TYPES:
-        return parser
-    standard = field.spelling.standard if field.spelling else str
-    return lambda text: parser(standard(text)) if text.strip(" \t") else None
+    columns = table.columns
+    if table.has_annotations:
+        headers = parse_headers(table, table.where, columns, group.names, group.relationships, table.note, table.at)
+    else:
+        fields = [Field(name, is_guessed=is_examined) for name in columns]
+        headers = [Header(table, table.where, columns, fields, group.names, group.relationships, table.at)]
+    for header in headers:
+        for place in table.row_numbers:
+            header.fields[place] = IGNORED
+        for place, one in enumerate(header.fields):
+            if one.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
+                table.check(place)
+    return headers
 
 
-# --- writing -----------------------------------------------------------------
-
-Slot: TypeAlias = tuple[str, str, bool]
-"""An exported column: (property key, type, is list)."""
-
-COLUMN_TYPES: Final = {Kind.INTEGER: "long", Kind.FLOAT: "double", Kind.BOOLEAN: "boolean"}
-"""The header type for each kind of ``TypedColumn``."""
-
-
-def slot_name(slot: Slot) -> str:
-    """Return the header of an exported column.
-
-    >>> slot_name(("born", "date", False)), slot_name(("tags", "string", True))
-    ('born:date', 'tags:string[]')
-    """
-    key, type, is_list = slot
-    return f"{key}:{type}{'[]' if is_list else ''}"
-
-
-def spread(count: int, most: int) -> range:
-    """Return the positions of at most so many of ``count`` rows, evenly spaced.
-
-    >>> list(spread(7, 3)), list(spread(3, 3))
-    ([0, 3, 6], [0, 1, 2])
-    """
-    return range(0, count, max(1, -(-count // most)))
+def without_rereads[H: Header[Any]](headers: Sequence[H]) -> list[H]:
+    """Leave out the relationships of a file of APOC if it is given as relationships too."""
+    given_twice = {header.where for header in headers if header.relationships and not header.is_reread}
+    return [header for header in headers if not (header.is_reread and header.where in given_twice)]

@@ -1,212 +1,250 @@
-"""Assemble a file's columns into node or relationship rows according to its header."""
+"""Apply a mapping to the batches of its table, which gives parts of nodes or of relationships."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import groupby
+from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
+from memoradb.core.columns import Column, lift
 
-from ..loading.bad_rows import BadRow
-from ..values.ids import IdMap, Keys, NestedKeys
-from .cells import ROW_ID, Cells, Choices
-from .header import IGNORED, Field, Header, Role
-from .rows import Choice, Describe, NodeRows, RelationshipRows, without
+from ..readers.table import Batch, Scan
+from ..values.bad_row import BadRow
+from ..values.choices import Choice
+from ..values.flattening import flat_column
+from ..values.ids import IdMap, Keys, NestedKeys, combined
+from .header import IGNORED, Role
+from .mappings import Endpoint, KeyColumns, Mapping, NodeKey, NodeMapping, RelationshipMapping, RowNumbers
+from .rows import INTEGER_IDS, NodeRows, RelationshipRows, with_ids, without
 
-INTEGER_IDS = frozenset(("integer", "int", "long"))
-_PART_ROWS_MAX = 1 << 27
-"""More rows than any part has."""
+_ROW_NUMBER: Final = -1
+"""The position among a batch's ``ids`` of those that identify rows by their number."""
+_PART_ROWS_MAX: Final = 1 << 27
+"""More rows than any batch has."""
 
 
-class Assembly:
-    """Builds the parts for one file."""
+def runs_of[M: Mapping](mappings: Sequence[M]) -> list[list[M]]:
+    """Group the neighbouring mappings for which a table is parsed only once."""
+    runs = groupby(mappings, lambda mapping: mapping.table if mapping.table.shares_parsing else mapping)
+    return [list(run) for _, run in runs]
 
-    def __init__(self, header: Header, id_type: str | None = None, id_property: str | None = None) -> None:
-        """Prepare for a file.
 
-        Args:
-            header: the completed header.
-            id_type: ``string`` or ``integer``, for ids stored as properties. The id column's own option overrides it.
-            id_property: the property in which to store ids, besides that of their column's name.
-        """
-        self._header = header
-        self._mapping = header.mapping
-        self._fields = fields = header.all_fields
-        self._names = header.names
-        self._relationships = header.relationships
-        self._id_type = id_type or "string"
-        self._id_property = id_property
-        self._place = {one.role: i for i, one in enumerate(fields) if one.role is not Role.PROPERTY}
-        self._key = next((i for i, one in enumerate(fields) if one.key_of is not None), None)
-        self._declared = frozenset(one.name or id_property or "" for one in fields if _declares_type(one))
-        self._other_keys: dict[str, tuple[str, ...]] = {}
-        for space, places in header.mapping.other_keys.items():
-            self._other_keys[space] = tuple(fields[place].name for place in places)
-        self._entry, self._owners = header.entry, IdMap()
-        self._row_key, self._row_space = header.first_row_key, f"the rows of {header.at}"
+def map_tables[M: Mapping](mappings: Sequence[M]) -> Iterator[tuple[M, Any]]:
+    """Read the tables of some mappings, and yield each part of nodes or relationships with its mapping."""
+    for run in runs_of(mappings):
+        mappers = [_mapper_for(mapping) for mapping in run]
+        scan = Scan(counts_rows=any(isinstance(mapping.key, RowNumbers) for mapping in run))
+        for number, batch in run[0].table.read_together([mapping.selection for mapping in run], scan):
+            yield run[number], mappers[number].map(batch)
 
-    def rows(
-        self,
-        count: int,
-        columns: Mapping[int, Column],
-        keys: Mapping[int, Keys],
-        choices: Choices,
-        describe: Describe,
-        bytes: int,
-        bad: list[BadRow],
-        kept: Sequence[int] | IntArray | None = None,
-        unlisted: Mapping[str, Column] | None = None,
-    ) -> NodeRows | RelationshipRows:
-        """Build one part from columns keyed by their position in the header.
 
-        If the reader left out bad rows, ``kept`` has the position in the part of each remaining row. ``unlisted`` has
-        the properties that are not in the header.
-        """
-        if self._row_key is not None:
-            places = np.arange(count) if kept is None else np.asarray(kept, np.int64)
-            keys = {**keys, ROW_ID: Keys(self._row_key + places)}
-            self._row_key += _PART_ROWS_MAX  # not the count, since each reading of a file may reject other rows
-        if unlisted is None or self._mapping.has_chosen_columns:
-            unlisted = {}
-        cells = Cells(self._header, count, columns, keys, choices, unlisted, describe, bad)
-        if self._relationships and self._key is not None and not self._mapping.merges:
-            cells = self._first_of_each_node(cells, self._key)
-        if self._mapping.array is not None:
-            cells = cells.unnested()
-        rows = self._relationship_rows(cells) if self._relationships else self._node_rows(cells)
-        rows.bytes = bytes
-        rows.declared = self._declared
-        rows.entry = self._entry
+def _mapper_for(mapping: Mapping) -> _Mapper[Any]:
+    return _NodeMapper(mapping) if isinstance(mapping, NodeMapping) else _RelationshipMapper(mapping)
+
+
+class _Mapper[M: Mapping]:
+    """Maps the batches of one reading of a table, in their order."""
+
+    def __init__(self, mapping: Any) -> None:
+        self._mapping: M = mapping
+        self._header = self._mapping.header
+        self._properties = dict(self._mapping.properties())
+        self._id_places = set(self._mapping.id_places)
+        self._batches_done = 0
+
+    def map(self, batch: Batch) -> NodeRows | RelationshipRows:
+        """Return the elements of the next batch."""
+        mapping = self._mapping
+        # Rows that are bad in any case are reported with their nodes.
+        bad = [*batch.unparsable] if self._header.is_reread else [*batch.malformed, *batch.unparsable]
+        if isinstance(mapping.key, RowNumbers):
+            batch.ids[_ROW_NUMBER] = self._row_numbers(batch, mapping.key)
+        if mapping.has_chosen_columns or self._header.is_reread:
+            batch.unlisted = {}
+        batch = self._choose_rows(batch)
+        if mapping.array is not None:
+            batch = self._unnest(batch, bad)
+        rows = self._elements(batch, bad)
+        rows.bytes = batch.size
+        rows.declared = self._declared_types()
+        rows.entry = mapping.entry
         return rows
 
-    def _first_of_each_node(self, cells: Cells, key: int) -> Cells:
-        """Leave out the rows that repeat a key. They are no nodes, so their foreign keys do not count."""
-        owners = cells.keys_at(key)
-        repeated = self._owners.repeated(owners)
-        self._owners.add(owners, np.zeros(len(owners), np.int64))
-        cells = replace(cells, keys={**cells.keys, key: owners})
-        return cells.take(np.delete(np.arange(cells.count), repeated)) if len(repeated) else cells
+    def _choose_rows(self, batch: Batch) -> Batch:
+        return batch
 
-    def _properties(self, cells: Cells) -> dict[str, Column]:
-        properties: dict[str, Column] = {}
-        for i, column in cells.columns.items():
-            name = self._fields[i].name
-            properties[name] = merged(properties[name], column) if name in properties else column
-        return properties | dict(cells.unlisted)
+    def _elements(self, batch: Batch, bad: list[BadRow]) -> NodeRows | RelationshipRows:
+        raise NotImplementedError
 
-    def _node_rows(self, cells: Cells) -> NodeRows:
-        labels = self._labels(cells.choices)
-        rows = NodeRows(cells.count, labels, self._properties(cells), "", None, cells.describe, bad=cells.bad)
-        rows.other_keys = self._other_keys
-        if ROW_ID in cells.keys:
-            rows.space = self._row_space
-            rows.keys = cells.keys[ROW_ID]
+    def _declared_types(self) -> frozenset[str]:
+        return frozenset(one.name for one in self._header.fields if one.type is not None)
+
+    def _row_numbers(self, batch: Batch, key: RowNumbers) -> Keys:
+        positions = np.arange(batch.count) if batch.positions is None else batch.positions
+        # Not by the count of rows, since each reading of a file may reject other ones.
+        first = key.first + self._batches_done * _PART_ROWS_MAX
+        self._batches_done += 1
+        return Keys(first + positions)
+
+    def _unnest(self, batch: Batch, bad: list[BadRow]) -> Batch:
+        """Return a row for each item of the mapping's array, with the members that are used as further columns."""
+        array = self._mapping.array
+        assert array is not None
+        used = self._properties.keys() | self._id_places
+        members = {place: path for place, path in self._mapping.members.items() if place in used}
+        items = array.items(batch.values.pop(array.place), members.values())
+        if not (array.holds_nodes and self._header.is_reread):  # otherwise they are reported with the nodes
+            bad += (batch.describe(row, reason) for row, reason in items.wrong.items())
+        batch = batch.take(items.rows)
+        for place, path in members.items():
+            column = array.column(items, path)
+            if place in self._properties:
+                batch.values[place] = flat_column(column)
+            if place in self._id_places:
+                batch.ids[place] = Keys.of_column(column)
+        if array.holds_nodes and _ROW_NUMBER in batch.ids:
+            positions_in_array = np.arange(batch.count) - items.rows.searchsorted(items.rows)
+            batch.ids[_ROW_NUMBER] = combined([batch.ids[_ROW_NUMBER], Keys(positions_in_array)])
+        return batch
+
+    def _columns(self, batch: Batch) -> dict[str, Column]:
+        """Return the properties. Columns of different types may share a name."""
+        columns: dict[str, Column] = {}
+        for place, column in batch.values.items():
+            name = self._properties[place]
+            columns[name] = _coalesce(columns[name], column) if name in columns else column
+        return columns | batch.unlisted
+
+    def _names(self, batch: Batch, role: Role) -> Choice | None:
+        place = self._header.place(role)
+        return None if place is None else batch.names[place]
+
+
+class _NodeMapper(_Mapper[NodeMapping]):
+    def _declared_types(self) -> frozenset[str]:
+        fallback = self._mapping.id_property or ""
+        return super()._declared_types() | {
+            one.name or fallback for one in self._header.fields if "id-type" in one.options
+        }
+
+    def _elements(self, batch: Batch, bad: list[BadRow]) -> NodeRows:
+        key, fields = self._mapping.key, self._header.fields
+        rows = NodeRows(batch.count, self._labels(batch), self._columns(batch), "", None, batch.describe, bad=bad)
+        other_keys = self._mapping.other_keys.items()
+        rows.other_keys = {space: tuple(fields[place].name for place in places) for space, places in other_keys}
+        if key is None:
             return rows
-        place = self._place.get(Role.ID) if self._key is None else self._key
-        if place is None:
+        rows.space = key.space
+        rows.keys = keys = _key_ids(batch, key)
+        if isinstance(key, RowNumbers):
             return rows
-        key = self._fields[place]
-        rows.space = key.key_of or key.space
-        rows.keys = keys = cells.keys_at(place)
         if isinstance(keys, NestedKeys):
             reason = "the key holds a list or a map; choose another key, or read the items with `each` in a plan"
             rows = without(rows, dict.fromkeys(np.flatnonzero(keys.is_nested()).tolist(), reason))
-        if place in self._mapping.combinations:
-            return rows
-        if self._key is not None:
-            rows.id_properties = (key.name,)
+        return self._store_ids(rows, key.places[0]) if len(key.places) == 1 else rows
+
+    def _labels(self, batch: Batch) -> Choice:
+        common = self._header.names
+        if (own := self._names(batch, Role.LABEL)) is None:
+            return Choice([common])
+        return Choice([tuple(dict.fromkeys((*common, *labels))) for labels in own.options], own.codes)
+
+    def _store_ids(self, rows: NodeRows, place: int) -> NodeRows:
+        """Store the ids under the name that the header declares for them, and under ``id_property``."""
         assert rows.keys is not None
-        rows = _selected(rows, [(key, rows.keys)])
-        declared = key if self._key is None else IGNORED
-        integers = declared.options.get("id-type", self._id_type).lower() in INTEGER_IDS
-        if kept_as := declared.name or self._id_property:
-            rows = with_ids(rows, kept_as, integers)
-        if self._id_property and self._id_property not in rows.columns:
-            rows = with_ids(rows, self._id_property, integers)
+        declared = self._header.fields[place]
+        if declared.role is Role.PROPERTY:  # the column is stored like any other
+            rows.id_properties = (declared.name,)
+            declared = IGNORED
+        if declared.selects and (is_absent := rows.keys.missing()).any():
+            rows = rows.take(np.flatnonzero(~is_absent))
+        id_property = self._mapping.id_property
+        are_integers = declared.options.get("id-type", self._mapping.id_type).lower() in INTEGER_IDS
+        if name := declared.name or id_property:
+            rows = with_ids(rows, name, are_integers)
+        if id_property and id_property not in rows.columns:
+            rows = with_ids(rows, id_property, are_integers)
         return rows
 
-    def _relationship_rows(self, cells: Cells) -> RelationshipRows:
-        end = self._fields[self._place[Role.END_ID]]
-        ends = end.space, cells.keys_at(self._place[Role.END_ID])
-        start = IGNORED  # a foreign key starts at the node of its row
-        if ROW_ID in cells.keys:
-            starts = self._row_space, cells.keys[ROW_ID]
-        elif self._key is not None:
-            starts = self._fields[self._key].key_of or "", cells.keys_at(self._key)
-        else:
-            start = self._fields[self._place[Role.START_ID]]
-            starts = start.space, cells.keys_at(self._place[Role.START_ID])
-        types = self._types(cells.choices)
-        rows = RelationshipRows(cells.count, types, self._properties(cells), starts, ends, cells.describe)
-        rows.bad = cells.bad
-        rows.skips_unknown = start.skips_unknown, end.skips_unknown
-        rows = _one_for_each_end(rows, end)
-        if start is not IGNORED:
-            rows = _one_for_each_end(rows.reversed(), start).reversed()
-        rows = _selected(rows, [(start, rows.starts[1]), (end, rows.ends[1])])
+
+class _RelationshipMapper(_Mapper[RelationshipMapping]):
+    def __init__(self, mapping: Any) -> None:
+        super().__init__(mapping)
+        self._owners = IdMap()
+        """For a foreign key, the keys of the rows so far."""
+
+    def _choose_rows(self, batch: Batch) -> Batch:
+        """Leave out the rows that repeat a key. They are no nodes, so their foreign keys do not count."""
+        key = self._mapping.key
+        if not isinstance(key, KeyColumns) or self._mapping.merges:
+            return batch
+        owners = _key_ids(batch, key)
+        repeated = self._owners.repeated(owners)
+        self._owners.add(owners, np.zeros(len(owners), np.int64))
+        return batch.take(np.delete(np.arange(batch.count), repeated)) if len(repeated) else batch
+
+    def _elements(self, batch: Batch, bad: list[BadRow]) -> RelationshipRows:
+        start, end = self._mapping.start, self._mapping.end
+        start_ids = _ids(batch, start.places, start.nulls) if isinstance(start, Endpoint) else _key_ids(batch, start)
+        starts, ends = (start.space, start_ids), (end.space, _ids(batch, end.places, end.nulls))
+        rows = RelationshipRows(batch.count, self._types(batch), self._columns(batch), starts, ends, batch.describe)
+        rows.bad = bad
+        rows.skips_unknown = isinstance(start, Endpoint) and start.skips_unknown, end.skips_unknown
+        rows = _one_for_each_id(rows, end, "END_ID")
+        if isinstance(start, Endpoint):
+            rows = _one_for_each_id(rows.reversed(), start, "START_ID").reversed()
+        rows = self._without_absent(rows)
         return rows.reversed() if self._mapping.is_reversed else rows
 
-    def _types(self, choices: Choices) -> Choice:
-        if Role.TYPE not in self._place:
-            return Choice([self._names])
-        options, codes = choices[self._place[Role.TYPE]]
-        return Choice([option or self._names for option in options], codes)
+    def _types(self, batch: Batch) -> Choice:
+        common = self._header.names
+        if (own := self._names(batch, Role.TYPE)) is None:
+            return Choice([common])
+        return Choice([type or common for type in own.options], own.codes)
 
-    def _labels(self, choices: Choices) -> Choice:
-        if Role.LABEL not in self._place:
-            return Choice([self._names])
-        options, codes = choices[self._place[Role.LABEL]]
-        return Choice([tuple(dict.fromkeys((*self._names, *labels))) for labels in options], codes)
+    def _without_absent(self, rows: RelationshipRows) -> RelationshipRows:
+        """Leave out the rows that lack all of their optional endpoints."""
+        missing = [
+            keys.missing(side.nulls)
+            for side, (_, keys) in ((self._mapping.start, rows.starts), (self._mapping.end, rows.ends))
+            if isinstance(side, Endpoint) and side.is_optional
+        ]
+        if not missing or not (is_absent := np.all(missing, axis=0)).any():
+            return rows
+        return rows.take(np.flatnonzero(~is_absent))
 
 
-def _one_for_each_end(rows: RelationshipRows, end: Field) -> RelationshipRows:
+def _key_ids(batch: Batch, key: NodeKey) -> Keys:
+    return batch.ids[_ROW_NUMBER] if isinstance(key, RowNumbers) else _ids(batch, key.places)
+
+
+def _ids(batch: Batch, places: Sequence[int], nulls: frozenset[str] = frozenset()) -> Keys:
+    """Return the ids that some columns make together, in whichever form they were read."""
+    for place in places:
+        if place not in batch.ids:
+            column = batch.values.get(place)
+            batch.ids[place] = Keys.of_texts([None] * batch.count) if column is None else Keys.of_column(column)
+    return combined([batch.ids[place] for place in places], nulls)
+
+
+def _one_for_each_id(rows: RelationshipRows, end: Endpoint, role: str) -> RelationshipRows:
     """Return a relationship for each id in the lists that name the ends."""
     space, keys = rows.ends
     if end.split:
         keys = keys.split(end.split)
     if not isinstance(keys, NestedKeys):
         return rows
-    reason = f"`{end.name or end.role.value}` holds a map or a nested list, which is no key; `each` in a plan reads it"
+    reason = f"`{end.name or role}` holds a map or a nested list, which is no key; `each` in a plan reads it"
     bad = [*rows.bad, *(rows.describe(row, reason) for row in np.flatnonzero(keys.is_refused).tolist())]
-    without_lists = replace(
-        rows, ends=(space, Keys(np.arange(rows.count)))
-    )  # repeating them would take quadratic space
+    # Repeating the lists would take quadratic space.
+    without_lists = replace(rows, ends=(space, Keys(np.arange(rows.count))))
     return replace(without_lists.take(keys.rows_of_members()), ends=(space, keys.members), bad=bad)
 
 
-def _selected[R: (NodeRows, RelationshipRows)](rows: R, ids: Sequence[tuple[Field, Keys]]) -> R:
-    """Return the rows that have one of the selecting ids, or all if no id selects."""
-    missing = [keys.missing(field.nulls) for field, keys in ids if field.selects]
-    if not missing or not (is_absent := np.all(missing, axis=0)).any():
-        return rows
-    return rows.take(np.flatnonzero(~is_absent))
-
-
-def _declares_type(field: Field) -> bool:
-    return (field.type is not None and not field.is_guessed) or "id-type" in field.options
-
-
-def with_ids(rows: NodeRows, name: str, integers: bool) -> NodeRows:
-    """Add the external ids as property ``name``. With ``integers``, reject rows whose id is not an integer."""
-    keys = rows.keys
-    assert keys is not None
-    rows.id_properties += (name,)
-    if not integers:
-        rows.columns[name] = ListColumn(list(keys.texts()))
-        return rows
-    if keys.numbers is not None:
-        rows.columns[name] = TypedColumn(Kind.INTEGER, keys.numbers)
-        return rows
-    items = keys.listed()
-    rows.columns[name] = lift([key if type(key) is int else None for key in items])
-    wrong = {i: f"the id {key!r} is not an integer" for i, key in enumerate(items) if type(key) is str}
-    return without(rows, wrong)
-
-
-def merged(first: Column, second: Column) -> Column:
-    """Coalesce two differently typed columns of the same property."""
+def _coalesce(first: Column, second: Column) -> Column:
     if first.nulls() is None:
         return first
     pairs = zip(first.values(), second.values(), strict=True)

@@ -6,9 +6,8 @@ not depend on the size of the properties. The second yields the first row of eac
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import defaultdict, deque
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 
@@ -18,7 +17,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..values.ids import IdMap, Keys, id_text, shown
-from .header import Header
+from .mappings import NodeMapping
 from .rows import NodeRows, RelationshipRows
 
 
@@ -68,16 +67,21 @@ class _Part:
 class MergedNodes:
     """The nodes of the tables of one id space. Each property has the first value that a row of the node gives it."""
 
-    def __init__(self, headers: Sequence[Header], read: Callable[[Header], Iterator[Any]]) -> None:
-        """Read the tables for the first time."""
-        self._read = read
+    def __init__(self) -> None:
         self._late_values: dict[str, list[tuple[IntArray, list[Value]]]] = {}
         """By property, the nodes whose first row lacks it, in ascending runs, with the values of later rows."""
-        numbering = _Numbering()
-        hashes: dict[str, IntArray] = {}
-        self._parts: dict[Header, list[_Part]] = {}
-        for header in headers:
-            self._parts[header] = [self._examine(rows, numbering, hashes) for rows in read(header)]
+        self._numbering = _Numbering()
+        self._hashes: dict[str, IntArray] = {}
+        self._parts: defaultdict[NodeMapping, deque[_Part]] = defaultdict(deque)
+
+    def examine(self, mapping: NodeMapping, rows: NodeRows) -> None:
+        """Take the next part of the first reading."""
+        self._parts[mapping].append(self._examine(rows, self._numbering, self._hashes))
+
+    def end_first_reading(self) -> None:
+        """Free what the second reading does not need."""
+        self._numbering = _Numbering()
+        self._hashes = {}
 
     def _examine(self, rows: NodeRows, numbering: _Numbering, hashes: dict[str, IntArray]) -> _Part:
         """Compare a part with the ``hashes`` of each node's properties, in which 0 stands for no value yet."""
@@ -108,17 +112,15 @@ class MergedNodes:
             conflicts[name] = given[known.take(owners) != found]
         return _Part(rows.count, first_node, first_rows, conflicts, np.flatnonzero(has_values & (nodes < 0)))
 
-    def parts(self, header: Header) -> Iterator[NodeRows]:
-        """Yield the nodes that one file adds. Rows that disagree with an earlier one are bad."""
-        parts = iter(self._parts[header])
-        for rows in self._read(header):
-            part = next(parts, None)
-            if part is None or part.count != rows.count:
-                raise ArgumentError(f"{header.where} has changed while it was read.")
-            nodes = rows.take(part.first_rows)
-            nodes.bad = [*rows.bad, *(rows.describe(row, reason) for row, reason in _reasons(rows, part).items())]
-            self._add_late_values(nodes, part.first_node)
-            yield nodes
+    def new_nodes(self, mapping: NodeMapping, rows: NodeRows) -> NodeRows:
+        """Return the nodes that the next part of the second reading adds. Rows that disagree with others are bad."""
+        parts = self._parts[mapping]
+        if not parts or (part := parts.popleft()).count != rows.count:
+            raise ArgumentError(f"{mapping.header.where} has changed while it was read.")
+        nodes = rows.take(part.first_rows)
+        nodes.bad = [*rows.bad, *(rows.describe(row, reason) for row, reason in _reasons(rows, part).items())]
+        self._add_late_values(nodes, part.first_node)
+        return nodes
 
     def _add_late_values(self, rows: NodeRows, first_node: int) -> None:
         for name, runs in self._late_values.items():
@@ -167,17 +169,21 @@ def _reasons(rows: NodeRows, part: _Part) -> dict[int, str]:
     return reasons
 
 
-def distinct_links(parts: Iterable[RelationshipRows]) -> Iterator[RelationshipRows]:
-    """Yield the parts without the rows whose endpoints are those of an earlier row, or that lack one."""
-    start_numbering = _Numbering()
-    end_numbering = _Numbering()
-    seen = np.zeros(0, np.int64)
-    for rows in parts:
-        starts = start_numbering.numbers(rows.starts[1])
-        ends = end_numbering.numbers(rows.ends[1])
-        pairs = starts << 32 | ends  # negative if one is blank
+class DistinctLinks:
+    """Makes each link of an entry once, however many of its node's rows have it."""
+
+    def __init__(self) -> None:
+        self._starts = _Numbering()
+        self._ends = _Numbering()
+        self._seen = np.zeros(0, np.int64)
+
+    def new_links(self, rows: RelationshipRows) -> RelationshipRows:
+        """Return a part without the rows whose endpoints are those of an earlier row, or that lack one."""
+        pairs = self._starts.numbers(rows.starts[1]) << 32 | self._ends.numbers(
+            rows.ends[1]
+        )  # negative if one is blank
         first_rows = _first_rows(pairs)
         pairs = pairs.take(first_rows)
-        is_new = (pairs >= 0) & ~is_in(pairs, seen)
-        seen = union_of(seen, pairs[is_new])
-        yield rows.take(first_rows[is_new])
+        is_new = (pairs >= 0) & ~is_in(pairs, self._seen)
+        self._seen = union_of(self._seen, pairs[is_new])
+        return rows.take(first_rows[is_new])

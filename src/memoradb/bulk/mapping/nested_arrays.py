@@ -8,15 +8,17 @@ from __future__ import annotations
 
 import ast
 import warnings
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
-from itertools import chain, repeat
+from functools import partial
+from itertools import accumulate, chain, repeat
 from operator import is_
+from types import NoneType
 from typing import Any, Final
 
 import numpy as np
 
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import ArgumentError
 
 from ..values.flattening import with_values
 from ..values.ids import lifted
@@ -24,7 +26,10 @@ from ..values.options import ValueOptions
 from ..values.typed_json import dumps, loads
 
 MEMBERS_MAX: Final = 1_000
-"""The most members that the objects of an array may have. Each takes a cell in every row."""
+"""The most members of an array that an entry may store. Each takes a cell in every row."""
+
+type _Members = Callable[[str, list[Any]], dict[str, list[Any]]]
+"""Turns a name and the items of an array into a column for each member."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,16 +54,24 @@ class NestedArray:
     holds_nodes: bool
     """Whether each item is a node. Otherwise the items belong to the node or the relationship of their row."""
 
-    def items(self, column: Column) -> Items:
-        """Return the items at ``path``, with their own members and those of the objects around them."""
-        items = _items(self.name, column.values())
+    def items(self, column: Column, paths: Collection[str]) -> Items:
+        """Return the items at ``path``, with the members at some paths, which the objects around them may have too."""
+        prefixes = {prefix for path in (self.path, *paths) for prefix in _prefixes(path)}
+        return self._items_at_path(column, partial(_members, prefixes))
+
+    def member_names(self, column: Column) -> list[str]:
+        """Return the path of every member of the items and of the objects around them, in linear time."""
+        return list(self._items_at_path(column, partial(_member_names, set(_prefixes(self.path)))).members)
+
+    def _items_at_path(self, column: Column, members_of: _Members) -> Items:
+        items = _items(self.name, column.values(), members_of)
         name = self.name
         while name != self.path:
             inner_names = [inner for inner in items.members if inner != name and is_within(self.path, inner)]
             name = max(inner_names, key=len, default=self.path)
-            inner = _items(name, items.members.pop(name, []))
+            inner = _items(name, items.members.pop(name, []), members_of)
             positions = inner.rows.tolist()
-            outer = {key: list(map(values.__getitem__, positions)) for key, values in items.members.items()}
+            outer = {key: values and list(map(values.__getitem__, positions)) for key, values in items.members.items()}
             wrong = {int(items.rows[item]): reason for item, reason in inner.wrong.items()}
             items = Items(items.rows.take(inner.rows), outer | inner.members, items.wrong | wrong)
         return items
@@ -78,7 +91,11 @@ def is_within(path: str, name: str) -> bool:
     return f"{path}.".startswith(f"{name}.")
 
 
-def _items(name: str, cells: list[Any]) -> Items:
+def _prefixes(path: str) -> Iterator[str]:
+    return accumulate(path.split("."), "{}.{}".format)
+
+
+def _items(name: str, cells: list[Any], members_of: _Members) -> Items:
     wrong: dict[int, str] = {}
     arrays: list[list[Any]] = []
     for row, cell in enumerate(cells):
@@ -93,7 +110,7 @@ def _items(name: str, cells: list[Any]) -> Items:
             if cell is not None:
                 wrong[row] = f"`{name}` is no array; for a text with separators, use `split` and not `each`"
     lengths = np.fromiter(map(len, arrays), np.int64, len(arrays))
-    members = _members(name, list(chain.from_iterable(arrays)))
+    members = members_of(name, list(chain.from_iterable(arrays)))
     return Items(np.repeat(np.arange(len(arrays)), lengths), members, wrong)
 
 
@@ -110,20 +127,47 @@ def _parsed(text: str) -> Any:
         return text
 
 
-def _members(name: str, values: list[Any]) -> dict[str, list[Any]]:
-    """Return the values as a column, or a column for each member if they are objects, or both if some are."""
-    types = set(map(type, values))
+def _members(wanted: Collection[str], name: str, values: list[Any]) -> dict[str, list[Any]]:
+    """Return the values as a column, or a column for each ``wanted`` member if they are objects, or both."""
+    values, types, keys = _examine(values)
     if dict not in types:
         return {name: values} if values else {}
-    members = {} if types <= {dict, type(None)} else {name: values}
+    members = {} if types <= {dict, NoneType} else {name: values}
     objects = values if len(types) == 1 else [value if type(value) is dict else {} for value in values]
+    for key in keys:
+        if (path := f"{name}.{key}") in wanted:
+            members |= _members(wanted, path, list(map(dict.get, objects, repeat(key))))
+    return members
+
+
+def _member_names(wanted: Collection[str], name: str, values: list[Any]) -> dict[str, list[Any]]:
+    """Like ``_members``, but list every member. Only the ``wanted`` ones get their values, and the others none."""
+    values, types, keys = _examine(values)
+    own = values if name in wanted else []
+    if dict not in types:
+        return {name: own} if values else {}
+    members = {} if types <= {dict, NoneType} else {name: own}
+    objects = values if len(types) == 1 else [value if type(value) is dict else {} for value in values]
+    # A cell for each object and key would be quadratic if the keys are data, such as the names of users.
+    present: dict[str, list[Any]] = {key: [] for key in keys}
+    for key, value in chain.from_iterable(map(dict.items, objects)):
+        present[key].append(value)
+    for key in keys:
+        path = f"{name}.{key}"
+        inner = list(map(dict.get, objects, repeat(key))) if path in wanted else present[key]
+        members |= _member_names(wanted, path, inner)
+    return members
+
+
+def _examine(values: list[Any]) -> tuple[list[Any], set[type], Collection[str]]:
+    """Decode the objects that stand for a value, such as a date. Return the values, their types, and all keys."""
+    types = set(map(type, values))
+    if dict not in types:
+        return values, types, ()
+    objects = values if len(types) == 1 else (value for value in values if type(value) is dict)
     keys = dict.fromkeys(chain.from_iterable(objects))
     if "$type" in keys or "crs" in keys:
         decoded = with_values(values)
         if not all(map(is_, decoded, values)):
-            return _members(name, decoded)
-    if len(keys) > MEMBERS_MAX:
-        raise ArgumentError(f"The objects in `{name}` have more than {MEMBERS_MAX:,} different members.")
-    for key in keys:
-        members |= _members(f"{name}.{key}", list(map(dict.get, objects, repeat(key))))
-    return members
+            return _examine(decoded)
+    return values, types, keys

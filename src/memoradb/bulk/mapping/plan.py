@@ -1,18 +1,19 @@
 """The plan of an import of tables: which table becomes which label or relationship, and by which keys.
 
-Guessing and options make one (``planning``), ``plan_file`` saves and reads it, and ``applying`` turns it into the
-headers that are loaded. The names of the fields are those of the file.
+Options, guesses and declared keys make one (``planning``), ``plan_file`` saves and reads it, and ``binding`` finds the
+columns that it names. The names of the fields are those of the file.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, TypeAlias
+from typing import Any, TypeAlias
 
 from msgspec import Struct, field, json
 from msgspec.structs import replace
 
 from ..readers.csv.options import AUTO, CsvOptions
+from ..readers.formats import Format
 from ..values.options import ValueOptions
 
 ColumnName: TypeAlias = str | int
@@ -26,8 +27,7 @@ StoredColumns: TypeAlias = list[ColumnName] | dict[str, ColumnName]
 class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
     """How the files are read. These are the arguments of ``Database.import_csv``."""
 
-    format: Literal["csv", "parquet", "jsonl"] = "csv"
-    """``parquet`` also reads Arrow, and ``csv`` workbooks."""
+    format: Format = "csv"
     database: str | None = None
     """A SQLite file or a URL. The ``files`` of the entries are then its tables, and the file calls them ``table``."""
     delimiter: str | None = None
@@ -48,16 +48,15 @@ class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
 
     @staticmethod
     def of(
-        format: Literal["csv", "parquet", "jsonl"],
+        format: Format,
         options: ValueOptions,
         match: Mapping[str, tuple[str, str] | str] | None,
-        encoding: str | None = None,
     ) -> Settings:
         """Return the settings that give these options."""
         settings = Settings(
             format,
             array_delimiter=options.array_delimiter,
-            encoding=encoding,
+            encoding=options.encoding,
             guess_types=options.guess_types,
             trim=options.trim,
             null=list(options.nulls),
@@ -83,6 +82,7 @@ class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
             "nulls": tuple(self.null),
             "dates": self.dates,
             "vectors": tuple(self.vectors),
+            "encoding": self.encoding,
         }
         if self.format != "csv":
             return ValueOptions(**shared)
@@ -90,7 +90,6 @@ class Settings(Struct, omit_defaults=True, forbid_unknown_fields=True):
             delimiter=self.delimiter,
             quote=self.quote or None,
             multiline=self.multiline_fields,
-            encoding=self.encoding,
             skip_lines=self.skip_lines,
             **shared,
         )
@@ -117,6 +116,11 @@ class TableEntry(Entry, kw_only=True):
     columns: StoredColumns | None = None
     """By default all of them, or with ``each`` the members of the items. A key of nodes is always stored."""
 
+    @property
+    def name(self) -> str:
+        """The label or the type."""
+        raise NotImplementedError
+
 
 class Nodes(TableEntry):
     """A table whose rows are nodes. Without files, each distinct value that refers to the label becomes a node.
@@ -128,6 +132,10 @@ class Nodes(TableEntry):
     """Several are joined by colons. It is empty if a column has the labels."""
     key: ColumnNames | None = None
     """The column that identifies a row, unless the header declares one. Without files, the property for the value."""
+
+    @property
+    def name(self) -> str:
+        return self.label
 
 
 class Relationships(TableEntry):
@@ -148,6 +156,10 @@ class Relationships(TableEntry):
     target_split: str | None = field(default=None, name="to_split")
     skip_unknown: bool = False
     """Whether rows that name no node are expected, so that they are left out without being bad."""
+
+    @property
+    def name(self) -> str:
+        return self.type
 
 
 class ForeignKey(Entry):

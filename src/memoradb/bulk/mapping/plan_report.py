@@ -7,9 +7,10 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from ..loading.graph_import import Counted
+from ..hints import Use
 from ..values.ids import ANY_SPACE
 from .plan import ColumnNames, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, columns_in, names_in
+from .rows import Counted
 
 DOUBTS_MAX: Final = 10
 """The most doubts, and the most unlinked columns, that an import reports, unless it is a dry run."""
@@ -46,16 +47,17 @@ def report(plan: Plan, counts: Mapping[Counted, int], is_dry_run: bool) -> Itera
         pattern = _pattern(doubt.entry, names_in(doubt.entry.type), is_node=False)
         yield f"{'?':>{width}}  {pattern}  {_origin(doubt.entry, False)}: {doubt.evidence}"
     if len(shown) < len(doubts):
-        yield f"{'?':>{width}}  and {len(doubts) - len(shown):,} more, which --dry-run lists"
+        yield f"{'?':>{width}}  and {len(doubts) - len(shown):,} more, which {Use('dry_run', True)} lists"
     unlinked = plan.unlinked if is_dry_run else plan.unlinked[:DOUBTS_MAX]
     for column in unlinked:
         yield f"{'-':>{width}}  {_column(column.column)} of `{column.table}` is not linked: {column.reason}"
     if len(unlinked) < len(plan.unlinked):
-        yield f"{'-':>{width}}  and {len(plan.unlinked) - len(unlinked):,} more, which --dry-run lists"
+        yield f"{'-':>{width}}  and {len(plan.unlinked) - len(unlinked):,} more, which {Use('dry_run', True)} lists"
     if any(column.entry for column in unlinked):
         yield "A saved plan has a line to complete for each such column of nodes."
     if clear := sum(doubt.is_clear for doubt in doubts):
-        yield f"The links with a ? are not made. An import with --guess-links makes the clear ones ({clear:,})."
+        guessing = Use("guess_links", True)
+        yield f"The links with a ? are not made. An import with {guessing} makes the clear ones ({clear:,})."
 
 
 def _pattern(entry: Entry, names: tuple[str, ...], is_node: bool) -> str:

@@ -2,50 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Protocol
+from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
 from memoradb.core.array_sets import difference_of
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
 
-from ..loading.bad_rows import BadRow
+from ..values.bad_row import BadRow, Describe, described
+from ..values.choices import Choice
 from ..values.ids import Keys
 
-Describe = Callable[[int, str], BadRow]
-"""Builds a ``BadRow`` from a row's position in the part and a reason."""
-
-
-@dataclass(frozen=True, slots=True)
-class Choice:
-    """A dictionary-encoded column of label sets or types. If ``codes`` is None, all rows have the first option."""
-
-    options: Sequence[tuple[str, ...]]
-    codes: IntArray | None = None
-
-    def take(self, rows: IntArray) -> Choice:
-        """Return the column restricted to the given rows."""
-        return self if self.codes is None else replace(self, codes=self.codes.take(rows))
-
-    def groups(self, count: int) -> Iterator[tuple[tuple[str, ...], IntArray | None]]:
-        """Yield each option that occurs, with its rows or None if it covers them all."""
-        if self.codes is None:
-            if count:
-                yield self.options[0], None
-            return
-        used = distinct(self.codes).tolist()
-        for code in used:
-            yield self.options[code], None if len(used) == 1 else np.flatnonzero(self.codes == code)
-
-
-def choice_of(names: Sequence[tuple[str, ...]]) -> Choice:
-    """Dictionary-encode the labels or type of each row."""
-    codes: dict[tuple[str, ...], int] = {}
-    found = np.fromiter((codes.setdefault(name, len(codes)) for name in names), np.int64, len(names))
-    return Choice(list(codes), found)
+INTEGER_IDS: Final = frozenset(("integer", "int", "long"))
+"""The values of ``id-type`` that store ids as integers."""
 
 
 @dataclass(slots=True)
@@ -117,11 +88,6 @@ class RelationshipRows:
         )
 
 
-def described(describe: Describe, rows: IntArray) -> Describe:
-    """Adapt ``describe`` to the row numbering of a subset."""
-    return lambda row, reason: describe(int(rows[row]), reason)
-
-
 def without[R: (NodeRows, RelationshipRows)](rows: R, wrong: Mapping[int, str]) -> R:
     """Return the part with the rows in ``wrong`` moved to ``bad``, each with its reason."""
     if not wrong:
@@ -130,6 +96,33 @@ def without[R: (NodeRows, RelationshipRows)](rows: R, wrong: Mapping[int, str]) 
     taken = rows.take(good)
     taken.bad = [*rows.bad, *(rows.describe(row, reason) for row, reason in wrong.items())]
     return taken
+
+
+def with_ids(rows: NodeRows, name: str, integers: bool) -> NodeRows:
+    """Add the external ids as property ``name``. With ``integers``, reject rows whose id is not an integer."""
+    keys = rows.keys
+    assert keys is not None
+    rows.id_properties += (name,)
+    if not integers:
+        rows.columns[name] = ListColumn(list(keys.texts()))
+        return rows
+    if keys.numbers is not None:
+        rows.columns[name] = TypedColumn(Kind.INTEGER, keys.numbers)
+        return rows
+    items = keys.listed()
+    rows.columns[name] = lift([key if type(key) is int else None for key in items])
+    wrong = {i: f"the id {key!r} is not an integer" for i, key in enumerate(items) if type(key) is str}
+    return without(rows, wrong)
+
+
+class Counted(NamedTuple):
+    """What some elements have in common."""
+
+    entry: object
+    """Their entry of the plan, if they have one."""
+    is_node: bool
+    names: tuple[str, ...]
+    """Their labels or type."""
 
 
 class Source(Protocol):

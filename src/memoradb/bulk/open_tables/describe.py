@@ -20,7 +20,8 @@ from memoradb.memql.lower.schema import Id, NodeTable, RelationshipTable, Schema
 
 from ..export.graph_export import Report
 from ..hints import counted_rows
-from ..mapping.header import Header, parse_headers
+from ..mapping.header import parse_headers, without_rereads
+from ..planning.drafts import Draft, draft_of
 from ..planning.links import Links, link
 from ..readers.arrow.parquet import ParquetParts
 from ..readers.arrow.partitions import partition_values, with_constants
@@ -65,14 +66,15 @@ def describe_tables(
     place, notes = place_at(locate(directory)), list[str]()
     last = previous(place, origin_of(None))
     found = {source: files_of(source) for _, given in (*nodes, *relationships) for source in map(locate, given)}
-    headers: list[Header] = []
+    headers: list[Draft[Origin]] = []
     for number, (name, given) in enumerate((*nodes, *relationships)):
         files = {path: stamp for source in map(locate, given) for path, stamp in found[source].items()}
         headers += _headers(name, files, number >= len(nodes), ignored, notes.append)
-    if unknown := set(ignored).difference(*(header.origin.file.names for header in headers)):
+    if unknown := set(ignored).difference(*(header.table.file.names for header in headers)):
         raise ArgumentError(f"No file has the column `{min(unknown)}` that is to be ignored.")
-    groups: dict[object, list[Header]] = {}
-    for header in link(headers, links, notes.append, all_keyed=True, tell=notes.append):
+    groups: dict[object, list[Draft[Origin]]] = {}
+    link(headers, links, notes.append, all_keyed=True, tell=notes.append)
+    for header in without_rereads(headers):
         groups.setdefault((header.names, header.relationships and header.where), []).append(header)
     is_one_space = any(one.space == ANY_SPACE for header in headers for one in header.fields)
     tables = [ForeignTable(group, is_one_space) for group in groups.values()]
@@ -123,7 +125,7 @@ def _headers(
     relationships: bool,
     ignored: Collection[str],
     note: Callable[[str], None],
-) -> Iterator[Header]:
+) -> Iterator[Draft[Origin]]:
     def kept(batch: Any) -> Iterator[tuple[str, Any]]:
         columns = zip(batch.schema.names, batch.columns, strict=True)
         return ((name, array) for name, array in columns if name not in ignored and name != PANDAS_INDEX)
@@ -143,7 +145,7 @@ def _headers(
                 "wrote it. For datetimes, write it with spark.sql.parquet.outputTimestampType=TIMESTAMP_MICROS."
             )
         origin = Origin(file, table, partition, stamps[file.where])
-        yield from parse_headers(origin, first, table.names, names, relationships, note, file.where)
+        yield from map(draft_of, parse_headers(origin, first, table.names, names, relationships, note, file.where))
 
 
 def _check_key_types(tables: Sequence[ForeignTable]) -> None:

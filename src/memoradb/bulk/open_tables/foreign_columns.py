@@ -17,7 +17,7 @@ import pyarrow.compute
 from memoradb.memql.lower.schema import DAYS, EXACT_MAX, PLAIN
 
 from ..mapping.header import Field, Role
-from ..mapping.mapper import INTEGER_IDS
+from ..mapping.rows import INTEGER_IDS
 from .arrays import ARROW_TYPES, flags_of
 
 compute: Any = pyarrow.compute  # its functions are generated at import time, unknown to type checkers

@@ -13,7 +13,8 @@ from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 from memoradb.memql.lower.schema import Column, File
 
-from ..mapping.header import Header, Role
+from ..mapping.header import Role
+from ..planning.drafts import Draft
 from ..readers.arrow.parquet import ParquetParts
 from ..readers.arrow.tables import TableParts, empty_batch
 from ..values.ids import ANY_SPACE
@@ -54,7 +55,7 @@ def _unfit(where: str, column: str, fault: str) -> ArgumentError:
 class ForeignTable:
     """The files of one label, or one group of relationships."""
 
-    def __init__(self, headers: list[Header], is_one_space: bool) -> None:
+    def __init__(self, headers: list[Draft[Origin]], is_one_space: bool) -> None:
         self._headers, self.relationships = headers, headers[0].relationships
         self.name = "".join(headers[0].names)
         self.columns: dict[str, Column] = {}
@@ -64,12 +65,12 @@ class ForeignTable:
             self._add_columns(header)
         roles = (Role.START_ID, Role.END_ID) if self.relationships else (Role.ID,)
         self.keys = [self._keys(role, is_one_space) for role in roles]
-        self.origins: dict[str, Origin] = {self._fingerprint(header.origin): header.origin for header in headers}
+        self.origins: dict[str, Origin] = {self._fingerprint(header.table): header.table for header in headers}
         self.checks: dict[str, FileCheck] = {}
         """The check of each of the ``origins``, once it is read."""
 
-    def _add_columns(self, header: Header) -> None:
-        where, origin = header.at, header.origin
+    def _add_columns(self, header: Draft[Origin]) -> None:
+        where, origin = header.at, header.table
         if len(header.names) > 1:
             raise ArgumentError(f"{where}: a table has one label or type, not {':'.join(header.names)}.")
         for name, field, kind in zip(header.columns, header.fields, origin.table.schema.types, strict=True):
@@ -105,9 +106,10 @@ class ForeignTable:
     def _keys(self, role: Role, is_one_space: bool) -> Keys:
         found: dict[tuple[str, str], str] = {}
         for header in self._headers:
-            for name, field in zip(header.columns, header.fields, strict=True):
-                if field.role is role or field.key_of is not None:
-                    found.setdefault((name, field.space if field.key_of is None else field.key_of), header.at)
+            place = header.place(role) if self.relationships else header.key_place
+            if place is not None:
+                space = header.fields[place].space if self.relationships else header.id_space
+                found.setdefault((header.columns[place], space), header.at)
         ((name, space), where), *others = found.items()
         if others:
             raise ArgumentError(f"{where} has its keys in `{name}`, but {others[0][1]} in `{others[0][0][0]}`.")

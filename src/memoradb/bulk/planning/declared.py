@@ -10,7 +10,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..files.file_groups import label_for
 from ..mapping.plan import ColumnNames, ForeignKey, Nodes, Plan, Relationships
-from ..readers.databases.snapshot import Reference, Snapshot, Table
+from ..readers.databases.snapshot import Reference, Snapshot, TableSchema
 from ..values.columns import named
 from .links import type_for, type_for_column
 from .undeclared import undeclared
@@ -44,7 +44,9 @@ def add_declared(plan: Plan, snapshot: Snapshot, note: Callable[[str], None]) ->
         note("no table declares a foreign key; to link the tables, save a plan and add to its `foreign_keys`")
 
 
-def _with_usable_references(table: Table, tables: Mapping[str, Table], note: Callable[[str], None]) -> Table:
+def _with_usable_references(
+    table: TableSchema, tables: Mapping[str, TableSchema], note: Callable[[str], None]
+) -> TableSchema:
     """Keep each foreign key once, if what it refers to is read. SQLite accepts one that refers to nothing."""
     usable: dict[Reference, None] = {}
     for reference in table.references:
@@ -68,7 +70,7 @@ def _in_order_of(key: tuple[str, ...], reference: Reference) -> Reference:
     return Reference(tuple(own[column] for column in key), reference.table, key)
 
 
-def _only_joins(table: Table, snapshot: Snapshot) -> bool:
+def _only_joins(table: TableSchema, snapshot: Snapshot) -> bool:
     """Return whether a table's rows are pairs: two foreign keys are its primary key, or all that it has besides one."""
     if len(table.references) != 2:
         return False
@@ -87,7 +89,7 @@ def _only_joins(table: Table, snapshot: Snapshot) -> bool:
     return snapshot.count(table.name, null_in=sorted(first | second)) == 0
 
 
-def _relationships(table: Table, tables: Mapping[str, Table], labels: Mapping[str, str]) -> Relationships:
+def _relationships(table: TableSchema, tables: Mapping[str, TableSchema], labels: Mapping[str, str]) -> Relationships:
     start, end = table.references
     return Relationships(
         type_for(labels[table.name]),
@@ -101,7 +103,7 @@ def _relationships(table: Table, tables: Mapping[str, Table], labels: Mapping[st
     )
 
 
-def _foreign_keys(table: Table, tables: Mapping[str, Table], labels: Mapping[str, str]) -> list[ForeignKey]:
+def _foreign_keys(table: TableSchema, tables: Mapping[str, TableSchema], labels: Mapping[str, str]) -> list[ForeignKey]:
     entries: list[ForeignKey] = []
     for reference in table.references:
         target = labels[reference.table]
@@ -138,7 +140,7 @@ def _unused(name: str, taken: Collection[str]) -> str:
     return next(numbered for number in count(2) if (numbered := f"{name}_{number}") not in taken)
 
 
-def _other_key(reference: Reference, tables: Mapping[str, Table]) -> ColumnNames | None:
+def _other_key(reference: Reference, tables: Mapping[str, TableSchema]) -> ColumnNames | None:
     """Return the columns that a foreign key refers to, unless they are the primary key."""
     return None if reference.target_columns == tables[reference.table].key else _columns(reference.target_columns)
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from ..mapping.header import Field, Header
+from ..mapping.header import ENDS, Field
 from ..values.ids import ANY_SPACE
 from ..values.names import is_key_name, singulars, stem_of, words_of
+from .drafts import Draft, creates_nodes, is_fallback
 from .endpoint_names import is_endpoint_word, named_pairs
-from .links import ENDS, PLACEHOLDER, end_option
+from .links import PLACEHOLDER, end_option
 from .references import Naming, Table
 
 _ROLE_WORDS: Final = frozenset(
@@ -43,11 +44,11 @@ def kind_of(column: str) -> str:
     return suggested_label(column) if is_id_name(column) and not names_role(column) else ""
 
 
-def warn_of_fallbacks(header: Header, tables: Sequence[Table], note: Callable[[str], None]) -> None:
+def warn_of_fallbacks(header: Draft, tables: Sequence[Table], note: Callable[[str], None]) -> None:
     """Warn of each endpoint that got its nodes for want of others, although its name speaks of another kind."""
     ends = {place: field for place, field in enumerate(header.fields) if field.role in ENDS}
     names = [field.name for field in ends.values()]
-    doubtful = [end for end in ends.values() if end.is_fallback and _names_another_kind(end, names, tables)]
+    doubtful = [end for end in ends.values() if is_fallback(end) and _names_another_kind(end, names, tables)]
     if not doubtful:
         return
     findings: list[str] = []
@@ -71,7 +72,7 @@ def _names_another_kind(end: Field, names: Sequence[str], tables: Sequence[Table
         return False
     if named_pairs(names) and not kind_of(end.name):  # such as `score1` and `score2`
         return False
-    if end.creates_nodes:
+    if creates_nodes(end):
         return len({*map(kind_of, names)} - {""}) == 2
     for table in tables:
         # A table with the columns of both endpoints more likely holds relationships too, as tags beside ratings do.

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import compress, takewhile
 from typing import Final
 
-from .endpoint_names import named_pairs
-from .links import USUAL_TYPES
+from ..hints import Use
+from ..mapping.header import Group
+from ..readers.table import NoHeader
+from .endpoint_names import named_pairs, names_edges
+from .links import USUAL_TYPES, Links, type_for
 
 PREDICATE: Final = "predicate"
 """The name for the column of a triple that holds its type."""
@@ -113,3 +117,38 @@ def _has_header(comments: Sequence[str], delimiter: str, width: int) -> bool:
     if not comments or delimiter == " " or (len(comments) > 1 and width == 2):
         return False
     return comments[-1].count(delimiter) == width - 1
+
+
+def find_edge_list(
+    group: Group, links: Links, delimiter: str | None, note: Callable[[str], None], lines: Sequence[str]
+) -> NoHeader | None:
+    """Return the layout of a group's first file, if its first row is to be read as an edge."""
+    edges = headerless_edges(lines, delimiter)
+    if edges is None or not _is_edge_list(group, links, note, edges):
+        return None
+    return NoHeader(edges.comments, edges.delimiter, edges.columns)
+
+
+def _is_edge_list(group: Group, links: Links, note: Callable[[str], None], edges: Headerless) -> bool:
+    """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
+    if group.has_header_line is not None:
+        return not group.has_header_line
+    path = group.files[0]
+    named = {end.rpartition("=")[2].partition(":")[0] for end in (*links.sources, *links.targets)}
+    positions = {str(number) for number, name in enumerate(edges.columns, 1) if name}
+    if named.issuperset(edges.first_row[:2]) or named - {"source", "target", *positions}:  # they refer to a header
+        return False
+    if edges.is_doubtful:  # a header comes first, unless it would leave the relationships without a type
+        return group.relationships and not group.names and not named
+    if path not in links.undecided:
+        return group.relationships
+    if (edges.is_typical and len(links.undecided) == 1) or names_edges(os.path.basename(path)):
+        return True
+    if len(links.undecided) > 1 or not edges.is_complete:  # as relationships, some rows could be left out
+        way = "put a header line before it"
+    elif PREDICATE in edges.columns:
+        way = f"add {Use('relationships', path)}"
+    else:
+        way = f"add {Use('relationships', (type_for(group.names[0]), path))}"
+    note(f"{path}: the first row is read as the header; if the file is an edge list without one, {way}")
+    return False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..hints import counted_rows, option
+from ..hints import Use, counted_rows
 from ..mapping.header import Role
 from .links import ROW, column_in_option, find_column
 from .recognition import Recognition
@@ -26,13 +26,13 @@ def key_hints(recognition: Recognition) -> Iterator[str]:
         if _has_default_key(table) and table.space not in referred_to and (repeats := table.values(table.key).repeats):
             yield (
                 f"{table.header.where}: the key `{table.names[table.key]}` repeats in {counted_rows(repeats)}; "
-                f"to keep each row as a node, start over with {option('key', f'{label}={ROW}')}"
+                f"to keep each row as a node, start over with {Use('key', f'{label}={ROW}')}"
             )
         if nodes and _has_default_key(nodes) and (key := _better_key(table, place, nodes)) is not None:
             yield (
                 f"{table.header.where}: `{table.names[place]}` holds values of `{nodes.names[key]}` in "
                 f"{nodes.header.where}, not of its key `{nodes.names[nodes.key]}`; to link them, start over with "
-                f"{option('key', f'{nodes.label}={column_in_option(nodes.header, key)}')}"
+                f"{Use('key', f'{nodes.label}={column_in_option(nodes.header, key)}')}"
             )
 
 

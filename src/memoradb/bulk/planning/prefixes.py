@@ -9,14 +9,14 @@ from itertools import takewhile
 from typing import Final
 
 from ..files.file_groups import label_for
-from ..mapping.header import Header
+from .drafts import Draft
 from .links import Links
 
 _OF_DATA_IMPORTER: Final = re.compile(r".*\.(nodes|relationships)\.(\w+)\.\w+")
 """The names of the files that Neo4j's Data Importer saves."""
 
 
-def shorten_labels(headers: Sequence[Header], links: Links) -> None:
+def shorten_labels(headers: Sequence[Draft], links: Links) -> None:
     """Let columns refer to a table by its label with and without that prefix.
 
     Scripts rely on the labels of earlier releases, so the short one replaces the label only with ``guess_links``, or

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from ..hints import option
-from ..mapping.header import Header, Role
+from ..hints import Use
+from ..mapping.header import ENDS, Role
 from ..mapping.plan import ColumnName, Doubt, ForeignKey, Nodes, Plan, Relationships, TableEntry
 from ..values.names import stem_of
 from . import unlinked
+from .drafts import Draft
 from .endpoint_labels import edge_list_labels, is_id_name, kind_of
 from .endpoint_names import names_edges
 from .endpoint_values import candidates, holds_measures
 from .evidence import TARGETS_MAX, Finding, Judge
-from .links import ENDS, PLACEHOLDER, column_name, default_ends, end_option, named_ends, type_for, type_for_column
+from .links import PLACEHOLDER, column_name, default_ends, end_option, named_ends, type_for, type_for_column
 from .recognition import Recognition, in_direction
 from .references import Naming, Table, holds_nearly_all
 
@@ -35,7 +36,7 @@ class Proposer:
     """Completes a plan. ``entries`` has the entry of each header that the ``recognition`` knows."""
 
     def __init__(
-        self, plan: Plan, recognition: Recognition, entries: Mapping[Header, TableEntry], note: Callable[[str], None]
+        self, plan: Plan, recognition: Recognition, entries: Mapping[Draft, TableEntry], note: Callable[[str], None]
     ) -> None:
         self._plan, self._recognition, self._entries, self._note = plan, recognition, entries, note
         self._links = recognition.links
@@ -244,7 +245,7 @@ class Proposer:
         if any(table.unknown(place, None) for place in places):
             way = "also, some rows lack an endpoint"
         elif places == tuple(default_ends(table.header)):
-            way = f"for relationships, add {option('relationships', f'{type_for(table.label)}={table.path}')}"
+            way = f"for relationships, add {Use('relationships', (type_for(table.label), table.path))}"
         else:
             sides = zip(ENDS, places, labels, strict=True)
             type = type_for(table.label)

@@ -13,30 +13,27 @@ from typing import Final
 
 from memoradb.core.errors import ArgumentError
 
-from ..hints import option
-from ..mapping.header import Field, Header, Role
+from ..hints import Use
+from ..mapping.header import ENDS, Field, Role
 from ..values.ids import ANY_SPACE, zeros_differ
 from ..values.names import is_key_name, plain_name, stem_of, words_of
+from .drafts import ChosenEnd, Draft
 from .edge_lists import judge
 from .endpoint_labels import is_id_name
 from .endpoint_names import Pair, names_edges
 from .endpoint_values import candidates, endpoint_tables, may_link
 from .evidence import Judge
 from .links import (
-    ENDS,
     NODE,
     USUAL_TYPES,
     Links,
     default_ends,
-    id_space,
     named_ends,
-    set_key,
     split_end,
     split_foreign_key,
     type_for,
 )
 from .references import (
-    Reader,
     Sample,
     Table,
     are_texts,
@@ -55,13 +52,13 @@ _ANY_TYPE: Final = frozenset(("edge", "edges", "links", "relations", "relationsh
 class Recognition:
     """The tables that are nodes so far. Call ``choose_relationships`` before ``link``."""
 
-    def __init__(self, headers: Sequence[Header], links: Links, read: Reader, note: Callable[[str], None]) -> None:
+    def __init__(self, headers: Sequence[Draft], links: Links, note: Callable[[str], None]) -> None:
         self.headers, self.links, self._note = headers, links, note
-        spaces: dict[object, list[Header]] = {}
+        spaces: dict[object, list[Draft]] = {}
         for header in headers:
             if not header.relationships and header.fields:
-                spaces.setdefault((id_space(header), header.names), []).append(header)
-        self.tables = [Table(group, links.keys, read) for group in spaces.values()]
+                spaces.setdefault((header.id_space, header.names), []).append(header)
+        self.tables = [Table(group, links.keys) for group in spaces.values()]
         self.foreign_keys = [split_foreign_key(given) for given in links.foreign_keys]
         self.verdict = cache(judge)
         self.unclear_spaces: list[str] = []
@@ -98,7 +95,7 @@ class Recognition:
             for h in table.headers
         )
 
-    def lacks_key(self, header: Header) -> bool:
+    def lacks_key(self, header: Draft) -> bool:
         """Return whether a table's default key is merely its first column, and does not identify every row."""
         table = next((table for table in self.tables if header in table.headers), None)
         if table is None or table.has_named_key:
@@ -120,7 +117,7 @@ class Recognition:
             if all(holds_nearly_all(table, other.sample(own), place) for other, own in referring):
                 table.key = place
                 for header in table.headers:
-                    set_key(header, place)
+                    header.set_key(place)
                 return
 
     def _choose_edge_lists(self) -> None:
@@ -141,11 +138,11 @@ class Recognition:
         for table, pair in pairs.items():
             ends: dict[int, Field] = {}
             for place, role in zip(pair.places, ENDS, strict=True):
-                ends[place] = Field(table.names[place], role, space=space, is_fallback=True)
+                ends[place] = ChosenEnd(table.names[place], role, space=space, is_fallback=True)
             self._convert(table, ends)
 
     def _by_options(self, table: Table) -> None:
-        """Choose a table that ``--from`` and ``--to`` name, by its type or by their columns."""
+        """Choose a table that ``source`` and ``target`` name, by its type or by their columns."""
         sides = [[end.rpartition("=")[::2] for end in side] for side in (self.links.sources, self.links.targets)]
         names = set(map(plain_name, table.names))
         columns = [[split_end(table.header, end)[0] for type, end in side if not type] for side in sides]
@@ -210,7 +207,7 @@ class Recognition:
         if len(places) != 1 or nodes.values(places[0]).share < 1:
             return {}
         nodes.key = places[0]
-        set_key(nodes.header, nodes.key)
+        nodes.header.set_key(nodes.key)
         return {place: [nodes] for place in pair.places}
 
     def _is_referred_to(self, table: Table) -> bool:
@@ -237,7 +234,7 @@ class Recognition:
             if space == ANY_SPACE and share_keys(tables, table.sample(place)):
                 self.unclear_spaces += [other.space for other in tables]
             name = table.names[place]
-            ends[place] = Field(name, role, space=space, is_fallback=is_key_name(name))
+            ends[place] = ChosenEnd(name, role, space=space, is_fallback=is_key_name(name))
         return ends
 
     def _check_zeros(self, table: Table, place: int, others: Sequence[Table]) -> None:
@@ -296,6 +293,6 @@ def _type_column(table: Table) -> int | None:
     return place if types and all(isinstance(t, str) and not t.lower().endswith("directed") for t in types) else None
 
 
-def as_nodes(table: Table) -> str:
+def as_nodes(table: Table) -> Use:
     """Return the option that keeps a table's rows as nodes."""
-    return option("nodes", f"{table.label}={table.path}")
+    return Use("nodes", (table.label, table.path))

@@ -8,25 +8,25 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
 from enum import IntEnum
 from functools import cache, cached_property, lru_cache
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
 from memoradb.core.columns import Column
 from memoradb.core.values import Value
 
-from ..mapping.header import IGNORED, PREVIEW_ROWS, Field, Header, Role, spread
+from ..mapping.header import Role
+from ..readers.table import PREVIEW_ROWS, WHOLE, Form, Scan, Wanted, spread
 from ..values.ids import IdMap, Key, Keys
 from ..values.names import is_key_name, plain_name, singulars, stem_of, words_of
 from ..values.type_guesses import NULL_MARKERS, NULLS
-from .links import ROW, find_column, id_space, likely_key, named_ends
+from .drafts import Draft
+from .links import ROW, find_column, likely_key, named_ends
 
-Reader = Callable[[Header], Iterator[Any]]
-"""Yields the parts of a file."""
 Sample = Counter[Key]
 """The distinct values among some rows of a column, each with its number of rows."""
 
@@ -64,10 +64,11 @@ class Values:
 class Table:
     """The files of one id space. Columns are those of the first, and values are read only when they are needed."""
 
-    def __init__(self, headers: Sequence[Header], keys: Sequence[str], read: Reader) -> None:
+    def __init__(self, headers: Sequence[Draft], keys: Sequence[str]) -> None:
         """Choose the key as ``links`` will, given the ``key`` options."""
-        self.headers, self.header, self._read = headers, headers[0], read
-        self.space, self.label = id_space(self.header), next(iter(self.header.names), "")
+        self.headers = headers
+        self.header = headers[0]
+        self.space, self.label = self.header.id_space, next(iter(self.header.names), "")
         self.names = [one.name for one in self.header.fields]
         split = [given.rpartition("=")[::2] for given in sorted(keys, key=lambda given: "=" not in given)]
         columns = [column for label, column in split if label in ("", self.space, *self.header.names)]
@@ -91,29 +92,24 @@ class Table:
     @property
     def is_numbered(self) -> bool:
         """Whether the nodes are identified by their row."""
-        return self._is_row_given or self.header.first_row_key is not None
+        return self._is_row_given or self.header.is_numbered
 
     @property
     def is_keyed(self) -> bool:
         """Whether this import already identifies the nodes by a column."""
-        return any(field.key_of is not None or field.role is Role.ID for field in self.header.fields)
+        return self.header.key_place is not None
 
-    def place_in(self, header: Header, place: int) -> int | None:
+    def place_in(self, header: Draft, place: int) -> int | None:
         """Return the position of a column in another of the table's files."""
         name = self.header.columns[place]
         if header.columns == self.header.columns:
             return place
         return header.columns.index(name) if name in header.columns else None
 
-    def _columns(self, header: Header, places: Collection[int]) -> Iterator[dict[str, Column]]:
-        fields = [Field(str(i)) if i in places else IGNORED for i in range(len(header.fields))]
-        alone = replace(header, fields=fields, relationships=False, is_reread=True, first_row_key=None)
-        return (part.columns for part in self._read(alone) if part.count)
-
-    def _first_part(self, places: Collection[int], is_preview: bool = False) -> dict[str, Column]:
+    def _first_part(self, places: Collection[int], is_preview: bool = False) -> dict[int, Column]:
         alike = [header for header in self.headers if header.columns == self.header.columns]
-        headers = [replace(h, is_preview=is_preview, sample_rows=None if is_preview else _SAMPLE_ROWS) for h in alike]
-        return next((part for header in headers for part in self._columns(header, places)), {})
+        scan = Scan(is_preview, None if is_preview else _SAMPLE_ROWS)
+        return next((part for header in alike for part in _columns(header, places, scan)), {})
 
     @cached_property
     def samples(self) -> dict[int, Sample]:
@@ -124,17 +120,17 @@ class Table:
             values = column.take(np.array(spread(len(column), _SAMPLE_ROWS), np.int64)).values()
             texts = (_as_id(value) for value in values if type(value) in (str, int, float))
             keys = Keys.of_texts([text for text in texts if text]).listed()
-            found[int(place)] = Counter(key for key in keys if key is not None)
+            found[place] = Counter(key for key in keys if key is not None)
         return found
 
     @cached_property
-    def _first_rows(self) -> dict[str, Column]:
+    def _first_rows(self) -> dict[int, Column]:
         places = {i for i, one in enumerate(self.header.fields) if one.role is Role.PROPERTY}
         return self._first_part(places, is_preview=True)
 
     def first_values(self, place: int) -> list[Value]:
         """Return a column's values in the first rows, as they would be stored."""
-        if (column := self._first_rows.get(str(place))) is None:
+        if (column := self._first_rows.get(place)) is None:
             return []
         return column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
 
@@ -154,10 +150,9 @@ class Table:
             start, end = (self.place_in(header, place) for place in places)
             if start is None or end is None:
                 continue
-            fields = [IGNORED] * len(header.fields)
-            fields[start], fields[end] = Field("", Role.START_ID), Field("", Role.END_ID)
-            for part in self._read(replace(header, fields=fields, relationships=True, is_reread=True)):
-                yield part.starts[1], part.ends[1]
+            selection = {place: Wanted(Form.IDS, header.columns[place]) for place in (start, end)}
+            for batch in header.table.read(selection):
+                yield batch.ids[start], batch.ids[end]
 
     def _sample(self, place: int) -> Sample:
         """Return the sample of a column, without what stands for a missing value."""
@@ -171,8 +166,8 @@ class Table:
         """Yield a column's values as ids, part by part. A file or part that lacks the column has one missing id."""
         for header in self.headers:
             own = self.place_in(header, place)
-            for part in [{}] if own is None else self._columns(header, [own]):
-                yield Keys.of_column(part[str(own)]) if str(own) in part else Keys(None, [None])
+            for part in [{}] if own is None else _columns(header, [own]):
+                yield Keys.of_column(part[own]) if own in part else Keys(None, [None])
 
     def values(self, place: int) -> Values:
         """Read all values of a column."""
@@ -307,6 +302,12 @@ class Table:
         words = words_of(self.label)
         stem = "".join(stem_of(column))
         return any(stem in singulars("".join(words[first:])) for first in range(len(words)))
+
+
+def _columns(header: Draft, places: Collection[int], scan: Scan = WHOLE) -> Iterator[dict[int, Column]]:
+    """Yield some columns of each batch that has rows, without any type that the header declares."""
+    selection = {place: Wanted(Form.VALUES, header.columns[place]) for place in sorted(places)}
+    return (batch.values for batch in header.table.read(selection, scan) if batch.count)
 
 
 @lru_cache(1)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from ..mapping.plan import ForeignKey, Plan, Unlinked
-from ..readers.databases.snapshot import Table
+from ..readers.databases.snapshot import TableSchema
 from ..values.names import is_key_name, singulars, stem_of
 from .links import PLACEHOLDER, type_for_column
 from .unlinked import further_key, list_of_values
 
 
-def undeclared(plan: Plan, tables: Mapping[str, Table]) -> Iterator[Unlinked]:
+def undeclared(plan: Plan, tables: Mapping[str, TableSchema]) -> Iterator[Unlinked]:
     """Yield the unlinked columns that hold arrays, or are named like a key or like one of the plan's foreign keys."""
     links = {entry.column: entry for entry in plan.foreign_keys}
     labels = {singular: entry.label for entry in plan.nodes for singular in singulars(entry.label)}
@@ -33,7 +33,7 @@ def undeclared(plan: Plan, tables: Mapping[str, Table]) -> Iterator[Unlinked]:
                 yield Unlinked(nodes.label, column, "the database declares no foreign key for it", link)
 
 
-def _unused_columns(table: Table, tables: Mapping[str, Table]) -> list[str]:
+def _unused_columns(table: TableSchema, tables: Mapping[str, TableSchema]) -> list[str]:
     """Return the columns that are neither a table's whole primary key nor on either side of a foreign key."""
     used = set(table.key) if len(table.key) == 1 else set[str]()
     for reference in table.references:

@@ -9,9 +9,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from ..mapping.header import Header, Role
+from ..mapping.header import Role
 from ..mapping.plan import ColumnName, ForeignKey, Nodes, Plan, Relationships, Unlinked
 from ..values.names import is_key_name, stem_of
+from .drafts import Draft
 from .endpoint_labels import suggested_label
 from .evidence import Judge
 from .links import PLACEHOLDER, column_name, type_for_column
@@ -72,7 +73,7 @@ def further_key(entry: Relationships, column: ColumnName) -> Unlinked:
     return Unlinked(entry.type, column, "the rows are relationships, and only nodes can have further links")
 
 
-def in_relationships(entry: Relationships, header: Header) -> Iterator[Unlinked]:
+def in_relationships(entry: Relationships, header: Draft) -> Iterator[Unlinked]:
     """Yield the columns of a table of relationships that are named like the key of something else."""
     ends = (entry.source_column, entry.target_column)
     for place, field in enumerate(header.fields):

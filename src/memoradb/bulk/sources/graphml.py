@@ -34,10 +34,10 @@ from ..files.blocks import peek, read_blocks, size_of
 from ..files.charsets import find_encoding
 from ..files.foreign import refuse_ending
 from ..files.identity import file_identity
-from ..hints import no_effect
-from ..loading.bad_rows import BadRow
-from ..mapping.mapper import with_ids
-from ..mapping.rows import NodeRows, RelationshipRows, choice_of
+from ..hints import Use, Word, no_effect
+from ..mapping.rows import NodeRows, RelationshipRows, with_ids
+from ..values.bad_row import BadRow
+from ..values.choices import choice_of
 from ..values.ids import Keys
 from ..values.options import NO_OPTIONS, ValueOptions
 from ..values.text_values import Parser
@@ -116,7 +116,7 @@ class GraphmlFiles:
             for block in read_blocks(path, len, find_encoding(path, encoding)):
                 parser.Parse(block.data)
         except ArgumentError, expat.ExpatError:
-            self._note(path, no_effect("--encoding", f"the file is not XML in {encoding}"))
+            self._note(path, no_effect(Use("encoding"), f"the file is not XML in {encoding}"))
             return False
         return True
 
@@ -165,12 +165,16 @@ class GraphmlFiles:
         ids = [node.attributes.get("id", "") for node in nodes if not node.labels]
         if all(map(_GENERATED_ID.fullmatch, ids)):
             if ids:
-                self._notes[f"{path}: node ids of the form n0 are not stored; --id-property NAME stores them"] = None
+                self._notes[
+                    f"{path}: node ids of the form n0 are not stored; {Use('id_property', Word('NAME'))} stores them"
+                ] = None
             return None
         name = "id"
         while name in rows.columns:
             name = f"_{name}"
-        self._notes[f"{path}: node ids are stored as `{name}`; --id-property NAME chooses another key"] = None
+        self._notes[
+            f"{path}: node ids are stored as `{name}`; {Use('id_property', Word('NAME'))} chooses another key"
+        ] = None
         return name
 
     def relationships(self) -> Iterator[RelationshipRows]:
@@ -271,7 +275,7 @@ class _Reader:
             reason = expat.errors.messages[error.code]
             raise ArgumentError(
                 f"{self._path}:{error.lineno}: not XML (column {error.offset + 1}): {reason}.",
-                hint="If the file is not UTF-8, pass --encoding, or name the encoding in its XML declaration."
+                hint=f"If the file is not UTF-8, pass {Use('encoding')}, or name the encoding in its XML declaration."
                 if "token" in reason
                 else None,
             ) from None

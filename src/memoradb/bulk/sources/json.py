@@ -19,120 +19,110 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
-from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError
+from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.values import Value
 
-from ..files import blocks
 from ..files.blocks import size_of
-from ..files.charsets import find_encoding
 from ..files.file_groups import label_for, label_of, split_object
 from ..files.foreign import check_record
-from ..files.identity import file_identity
-from ..hints import no_effect
-from ..loading.bad_rows import BadRow
-from ..mapping.header import Header
-from ..mapping.mapper import with_ids
-from ..mapping.rows import NodeRows, RelationshipRows, choice_of
-from ..planning.links import NO_LINKS, Links
-from ..readers.json.files import Records, head_of, members_of, read_records, read_tables, whole_value
-from ..readers.json.reader import JsonTable
+from ..hints import Use, no_effect
+from ..mapping.header import Group
+from ..mapping.rows import NodeRows, RelationshipRows, with_ids
+from ..planning.links import Links
+from ..readers.json.files import Records, head_of, members_of, read_records, whole_value
+from ..readers.json.reader import JsonReader
 from ..readers.json.records import BadRecord, Record, bad_row, column_runs, parsed, properties_of, rejected
 from ..readers.json.shapes import Member, inner_graph, is_table_set, node_link_records
-from ..values.columns import check_name, named
+from ..readers.table import Expectation, Table
+from ..values.bad_row import BadRow
+from ..values.choices import choice_of
+from ..values.columns import check_name
 from ..values.ids import Keys
-from ..values.options import NO_OPTIONS, ValueOptions
-from .tables import LinkedSource
-
-Groups = Sequence[tuple[tuple[str, ...], Sequence[str]]]
-"""The labels or the type, and the files, of each table."""
+from ..values.options import ValueOptions
+from .identity import json_identity, json_tables
+from .tables import headers_in, source_by_options
 
 _NESTED: Final = frozenset((dict, list))
 _KINDS: Final = ("node", "relationship")
-_NO_ELEMENT: Final = 'neither "type": "node" nor "relationship" (plain objects need a label: --label)'
 _ELEMENT: Final = re.compile(rb'"type"\s*:\s*"(?:node|relationship)"|"rels"\s*:')
 _NODE_LINK: Final = re.compile(rb'"(?:nodes|links|edges)"\s*:\s*\[')
-_NOTES_MAX: Final = 100
-"""Maximum notes per import; every record could otherwise add some."""
 
 
-class JsonLines(LinkedSource):
-    """The import ``Source`` for JSON."""
+class JsonSource:
+    """The import ``Source`` for files of JSON, each of which holds tables or a graph."""
 
     def __init__(
         self,
         paths: Sequence[str],
-        labels: tuple[str, ...] = (),
-        options: ValueOptions = NO_OPTIONS,
-        encoding: str | None = None,
-        nodes: Groups = (),
-        relationships: Groups = (),
-        links: Links = NO_LINKS,
+        labels: tuple[str, ...],
+        groups: Sequence[Group],
+        options: ValueOptions,
+        links: Links,
     ) -> None:
         """Prepare to read the files.
 
         Args:
             paths: the files. Those that hold graphs share one id space.
             labels: if not empty, every object is a node with these labels. Plain objects default to their table's name.
+            groups: tables of plain objects that are nodes or relationships, whether or not ``paths`` has them too.
             options: how values are read and ids are stored.
-            encoding: the encoding of files that are not Unicode.
-            nodes: tables of plain objects that are nodes, whether or not ``paths`` has them too.
-            relationships: likewise, those that are relationships.
             links: how the tables are linked.
         """
         for label in labels:
             check_name(label, "A label")
         self._labels = labels
-        self._options, self._id_property = options, options.id_property
-        self._encoding = encoding
-        self.notes: list[str] = []
+        self._options = options
+        self._reader = reader = JsonReader(options)
         self._graphs: dict[str, Records | None] = {}
         """The files of APOC's records; those of nodes and links have the records that they were converted to."""
-        self._members: dict[str, dict[str, list[Records]]] = {}
-        """The records of the files that are sets of tables."""
-        given = [
-            (self._table(path, has_label=True), names, is_relationships)
-            for is_relationships, groups in ((False, nodes), (True, relationships))
-            for names, files in groups
-            for path in files
-        ]
-        taken = {os.path.abspath(table.where) for table, _, _ in given}
-        tables = [
-            (table, names, False)
-            for number, path in enumerate(paths)
-            if os.path.abspath(path) not in taken
-            for table, names in self._examine(path, f"{number}:" if len(paths) > 1 else "")
-            if os.path.abspath(table.where) not in taken
-        ]
+        given = [(group, reader.open(group.files, Expectation())) for group in groups]
+        taken = {os.path.abspath(table.where) for _, tables in given for table in tables}
+        found: list[tuple[Group, list[Table]]] = []
+        for number, path in enumerate(paths):
+            if os.path.abspath(path) in taken:
+                continue
+            for table, names in self._examine(path, f"{number}:" if len(paths) > 1 else ""):
+                if os.path.abspath(table.where) not in taken:
+                    found.append((Group([table.where], names, relationships=False), [table]))
         self.files = [(split_object(path) or (path,))[0] for path in paths]
-        self.files += dict.fromkeys(table.file for table, _, _ in given if table.file not in self.files)
-        if links.identity() and not (tables or given):
-            raise ConfigurationError(f"{paths[0]} holds a graph; --key, --from and the like are for tables.")
-        for name, is_given in (("--guess-links", links.guesses), ("--index", links.index)):
-            if is_given and not (tables or given):
-                self.notes.append(no_effect(name, "the files hold a graph"))
-        links = replace(links, undecided=[] if labels else [table.where for table, _, _ in tables])
-        tables += given
-        is_linked = bool(given or links.identity() or links.matched or (links.undecided and len(tables) > 1))
-        is_linked |= links.guesses or links.index or links.is_reviewed
-        headers = [table.header(names, is_relationships, is_linked) for table, names, is_relationships in tables]
-        groups: list[Sequence[str]] = [[table.where] for table, _, _ in tables[: len(tables) - len(given)]]
-        groups += (files for _, files in (*nodes, *relationships) for _ in files)
-        for header, files in zip(headers, groups, strict=True):
-            header.files = files
-        super().__init__(headers, links, self.notes.append, options)
-        self.has_graphs = bool(self._graphs)
-        # These are read in another order than the files. Other imports keep the identity that databases have stored.
-        if given or self._members or (tables and self._graphs):
-            self._linking.append([[os.path.basename(h.where), h.names, h.relationships] for h in headers])
-        self.bytes = sum(h.origin.bytes for h in self._headers) + sum(
-            2 * size_of(p) for p in paths if p in self._graphs
-        )
+        given_files = reader.files_behind([file for group in groups for file in group.files])
+        self.files += [file for file in given_files if file not in self.files]
+        if not (found or given):
+            self._refuse_links(paths, links)
 
-    def _examine(self, path: str, id_prefix: str) -> list[tuple[JsonTable, tuple[str, ...]]]:
+        links = replace(links, undecided=[] if labels else [group.files[0] for group, _ in found])
+        is_linked = given or links.identity() or links.matched or len(links.undecided) > 1
+        reader.is_examined = bool(is_linked or links.guesses or links.index or links.is_reviewed)
+        opened = [(group, headers_in(group, tables, is_examined=reader.is_examined)) for group, tables in found + given]
+        self.tables = source_by_options(reader, opened, links)
+        if given or reader.arrays or (found and self._graphs):
+            self.tables.linking.append(json_tables(opened, self.tables.mappings))
+        self.bytes = self.tables.bytes + sum(2 * size_of(path) for path in paths if path in self._graphs)
+
+    @property
+    def has_graphs(self) -> bool:
+        """Whether some file holds a graph, which no plan describes."""
+        return bool(self._graphs)
+
+    @property
+    def notes(self) -> Sequence[str]:
+        return self._reader.notes
+
+    def _refuse_links(self, paths: Sequence[str], links: Links) -> None:
+        """Answer the options for tables, since all files hold graphs."""
+        if links.identity():
+            problem = f"{paths[0]} holds a graph; {Use('key')}, {Use('source')} and the like are for tables."
+            raise ConfigurationError(problem)
+        for name, is_given in (("guess_links", links.guesses), ("index", links.index)):
+            if is_given:
+                self._reader.note(no_effect(Use(name, True), "the files hold a graph"))
+
+    def _examine(self, path: str, id_prefix: str) -> list[tuple[Table, tuple[str, ...]]]:
         """Return a file's tables with their labels. There are none if it holds APOC's records, or nodes and links."""
+        open_table = partial(self._reader.table, is_named=bool(self._labels))
         if member := split_object(path):
-            return [(self._table(path), self._labels or (label_for(member[1]),))]
-        note, encoding = partial(self._note, path), self._encoding_of(path)
+            return [(open_table(path), self._labels or (label_for(member[1]),))]
+        note, encoding = partial(self._reader.note_on, path), self._reader.encoding_of(path)
         head, labels = head_of(path, encoding), self._labels or (label_of(path),)
         is_object = head.lstrip().startswith(b"{")
         tree = whole_value(path, encoding) if is_object and _NODE_LINK.search(head) else None
@@ -140,56 +130,25 @@ class JsonLines(LinkedSource):
             texts = [json.dumps(record).encode() for record in records]
             self._graphs[path] = Records(path, texts, [1] * len(texts), size_of(path))
             if not self._labels:
-                note(f"the nodes have the label `{labels[0]}` (--label sets this)")
+                note(f"the nodes have the label `{labels[0]}` ({Use('label')} sets this)")
             return []
         if not self._labels and ((b"{" not in head and b"[" not in head) or _ELEMENT.search(head)):
             self._graphs[path] = None
             return []
         members = members_of(path, encoding) if is_object and not self._labels else {}
         if not is_table_set(members, path, note):
-            return [(self._table(path), labels)]
+            return [(open_table(path), labels)]
         names = [name for name, kind in members.items() if kind is Member.TABLE]
-        return [(self._member(path, name), (label_for(name),)) for name in names]
-
-    def _table(self, path: str, has_label: bool = False) -> JsonTable:
-        if member := split_object(path):
-            return self._member(*member, has_label)
-        note = partial(self._note, path)
-        records = partial(read_records, path, self._encoding_of(path), False, note)
-        return JsonTable(path, path, size_of(path), records, has_label or bool(self._labels), note, self._options)
-
-    def _member(self, file: str, name: str, has_label: bool = False) -> JsonTable:
-        if file not in self._members:
-            self._members[file] = read_tables(file, self._encoding_of(file))
-        if (parts := self._members[file].get(name)) is None:
-            raise ArgumentError(f"{file} has no table `{name}`; it has {named(self._members[file])}.")
-        where, size = f"{file}{os.sep}{name}", sum(part.bytes for part in parts)
-        note = partial(self._note, where)
-        return JsonTable(file, where, size, parts.copy, has_label or bool(self._labels), note, self._options)
-
-    def _encoding_of(self, path: str) -> str:
-        return find_encoding(path, self._encoding, partial(self._note, path))
+        return [(self._reader.array(path, name, bool(self._labels)), (label_for(name),)) for name in names]
 
     def identity(self) -> list[object]:
-        files = [file_identity(path) for path in self.files]
-        return [
-            "jsonl",
-            blocks.BLOCK_BYTES,
-            files,
-            list(self._labels),
-            self._id_property or "",
-            *filter(None, [self._encoding]),
-            *self._linking,
-        ]
-
-    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        return header.origin.parts(header)
+        return [*json_identity(self._reader, self.files, self._labels), *self.tables.linking]
 
     def nodes(self) -> Iterator[NodeRows]:
-        yield from super().nodes()
+        yield from self.tables.nodes()
         results = _ResultRows("node")
         for path in filter(self._graphs.__contains__, self.files):
-            note = partial(self._note, path)
+            note = partial(self._reader.note_on, path)
             for number, part in enumerate(self._records(path)):
                 first = None if number else next((tree for _, _, tree in parsed(part)), None)
                 if type(first) is dict and (remark := check_record(path, first, bool(self._labels))):
@@ -199,21 +158,19 @@ class JsonLines(LinkedSource):
             yield from self._nodes(path, records, 0)
 
     def relationships(self) -> Iterator[RelationshipRows]:
-        yield from super().relationships()
+        yield from self.tables.relationships()
         results = _ResultRows("relationship")
         for path in filter(self._graphs.__contains__, self.files):
             for part in self._records(path):
-                records = results.elements(path, parsed(part, _mentions_relationship), partial(self._note, path))
+                records = results.elements(
+                    path, parsed(part, _mentions_relationship), partial(self._reader.note_on, path)
+                )
                 yield from self._relationships(path, records, part.bytes)
 
     def _records(self, path: str) -> Iterator[Records]:
         if converted := self._graphs[path]:
             return iter([converted])
-        return read_records(path, self._encoding_of(path), True, partial(self._note, path))
-
-    def _note(self, path: str, text: str) -> None:
-        if len(self.notes) < _NOTES_MAX and (note := f"{path}: {text}") not in self.notes:
-            self.notes.append(note)
+        return read_records(path, self._reader.encoding_of(path), True, partial(self._reader.note_on, path))
 
     def _properties(self, element: dict[str, Any]) -> dict[str, Value]:
         return properties_of(self._options.cleaned_members(_map(element)))
@@ -236,7 +193,8 @@ class JsonLines(LinkedSource):
             describe = partial(bad_row, path, lines[first:stop])
             last = stop == len(rows)
             found = NodeRows(len(part), labels, columns, "", keys, describe, size * last, bad * (not first))
-            yield found if self._id_property is None else with_ids(found, self._id_property, False)
+            id_property = self._options.id_property
+            yield found if id_property is None else with_ids(found, id_property, False)
 
     def _relationships(self, path: str, records: Iterable[Record], size: int) -> Iterator[RelationshipRows]:
         lines: list[tuple[int, bytes]] = []
@@ -279,11 +237,8 @@ class _ResultRows:
                 yield record
             elif kind not in _KINDS:
                 if not (found := _nested_elements(tree)):
-                    yield (
-                        line,
-                        raw,
-                        BadRecord(_NO_ELEMENT),
-                    )
+                    way = f"plain objects need a label: {Use('label')}"
+                    yield line, raw, BadRecord(f'neither "type": "node" nor "relationship" ({way})')
                     continue
                 note("the records are rows of a query; values other than nodes and relationships are left out")
                 for element in found:

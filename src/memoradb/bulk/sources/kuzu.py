@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
 from ..files import blocks
 from ..files.blocks import size_of
+from ..mapping.header import Group
+from ..mapping.plan import Settings
+from ..planning.links import Links
 from ..readers.arrow.parquet import ParquetParts
-from ..readers.arrow.reader import TableGroup, TableSource
-from ..readers.arrow.tables import Derived, TableParts, arrow_file, require_pyarrow
+from ..readers.arrow.reader import ArrowReader
+from ..readers.arrow.tables import Derived, TableParts, arrow_file
+from ..values.frames import require_pyarrow
 from ..values.options import ValueOptions
 from ..values.text_values import text_of
 from .kuzu_schema import Table, tables_in
+from .tables import TableSource, planned_source
 
 _CSV_TYPES: Final = {
     r"U?INT(?:8|16|32|64)|SERIAL": "long",
@@ -37,19 +41,27 @@ _INTERVAL: Final = re.compile(
 
 def kuzu_source(directory: str, options: ValueOptions) -> TableSource:
     """Return the import source for an export."""
-    groups = [_Group([t.path], (t.name,), bool(t.ends), options, table=t) for t in tables_in(directory)]
-    if not groups:
+    tables = sorted(tables_in(directory), key=lambda table: bool(table.ends))
+    if not tables:
         raise ArgumentError(f"{directory}: schema.cypher declares no tables of Kuzu or Ladybug.")
-    groups[0].notes.append(f"{directory}: an export of Kuzu or Ladybug; its constraints and indexes are not recreated")
-    return TableSource([g for g in groups if not g.relationships], [g for g in groups if g.relationships])
+    reader = _KuzuReader(directory, tables, options)
+    groups = [Group([table.path], (table.name,), bool(table.ends)) for table in tables]
+    return planned_source(reader, groups, Links(settings=Settings("parquet", id_property=options.id_property)))
 
 
-@dataclass(frozen=True, kw_only=True)
-class _Group(TableGroup):
-    table: Table
+class _KuzuReader(ArrowReader):
+    def __init__(self, directory: str, tables: Sequence[Table], options: ValueOptions) -> None:
+        super().__init__(options)
+        self._directory = directory
+        self._tables = {table.path: table for table in tables}
 
-    def _open(self) -> list[TableParts]:
-        return [_annotated(self.table, self._note)]
+    def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
+        return [_annotated(self._tables[file], note) for file in files]
+
+    @property
+    def notes(self) -> list[str]:
+        note = f"{self._directory}: an export of Kuzu or Ladybug; its constraints and indexes are not recreated"
+        return [note, *super().notes]
 
 
 def _annotated(table: Table, note: Callable[[str], None]) -> TableParts:

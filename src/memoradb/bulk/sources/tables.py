@@ -1,125 +1,223 @@
-"""The part of an import ``Source`` that all formats of tables share: it applies a plan, then reads them."""
+"""The ``Source`` for a set of tables in any format: it gets a plan, binds it, and maps the tables by it."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from functools import partial
-from itertools import chain, groupby
-from typing import Any, Self
+from typing import Self
 
 import numpy as np
 
-from ..hints import no_effect
-from ..mapping.binding import apply, indexed_keys
-from ..mapping.header import ARRAY_DELIMITER, Header, Role
-from ..mapping.merging import MergedNodes, distinct_links
-from ..mapping.plan import TableEntry
+from memoradb.core.errors import ArgumentError
+
+from ..hints import Use, Word, no_effect
+from ..mapping.binding import Tables, bind
+from ..mapping.endpoint_nodes import endpoint_nodes, new_labels
+from ..mapping.header import Group, Header, Role, headers_of
+from ..mapping.mapper import map_tables, runs_of
+from ..mapping.mappings import Mapping, NodeMapping, RelationshipMapping
+from ..mapping.merging import DistinctLinks, MergedNodes
+from ..mapping.plan import Entry, Plan, Relationships, TableEntry, names_in
 from ..mapping.rows import NodeRows, RelationshipRows
-from ..planning.edge_lists import endpoint_nodes
-from ..planning.links import Links, id_space, unclear_ends
+from ..planning.headerless import find_edge_list
+from ..planning.links import Links, unclear_ends
 from ..planning.planner import Planning
+from ..readers.table import Expectation, Reader, Table
+from ..values.column_types import ARRAY_DELIMITER
 from ..values.ids import ANY_SPACE, IdMap
-from ..values.options import ValueOptions
+from .identity import Opened, identity_of, json_tables
 
 
-class LinkedSource(ABC):
-    """A set of tables, each of nodes or of relationships."""
+def planned_source(reader: Reader, groups: Sequence[Group], links: Links) -> TableSource:
+    """Return the source for some files, whose plan is made from the options and from what the files show."""
+    opened = [(group, headers_in(group, _open_tables(reader, group, links))) for group in groups]
+    return source_by_options(reader, opened, links)
 
-    has_graphs = False
-    """Whether it also reads files that hold a graph, which no plan describes."""
 
-    def __init__(
-        self,
-        headers: Sequence[Header],
-        links: Links,
-        note: Callable[[str], None],
-        options: ValueOptions,
-        guesses_types: bool = True,
-    ) -> None:
-        """Complete the headers. ``_parts`` must work by now, since the values decide what the options leave open.
+def source_by_options(reader: Reader, opened: Opened, links: Links) -> TableSource:
+    """Like ``planned_source``, for groups that are open."""
+    planning = Planning(opened, links, reader.note)
+    source = TableSource(reader, opened, planning.plan, planning.tables)
+    source.linking = [*links.identity(), *planning.recognised_types]
+    if links.guesses:
+        source.linking.append(planning.plan.identity())
+    source.key_hints = planning.key_hints
+    source.has_guessed = bool(links.undecided)
+    source.has_chosen_links = bool(links.guesses or links.foreign_keys)
+    for hint in planning.key_hints:
+        reader.note(hint)
+    source.infer_types()
+    return source
 
-        ``guesses_types`` says whether the nodes of edge lists may store their ids as integers.
-        """
+
+def source_of_plan(reader: Reader, plan: Plan) -> TableSource:
+    """Return the source that a plan describes."""
+    opened: Opened = []
+    known: dict[tuple[object, ...], list[Table]] = {}
+    for entry in plan.tables:
+        group = _group_of(entry)
+        # Entries with the same files get the same tables, and so can share the work of parsing.
+        same = (*group.files, group.relationships, group.has_header_line)
+        if same not in known:
+            known[same] = _open_entry(reader, entry, group, Links(settings=plan.settings))
+        opened.append((group, headers_in(group, known[same])))
+    tables: Tables = {entry: headers for entry, (_, headers) in zip(plan.tables, opened, strict=True)}
+    source = TableSource(reader, opened, plan, tables)
+    source.linking = [plan.identity()]
+    if plan.settings.format == "jsonl":
+        source.linking.append(json_tables(opened, source.mappings))
+    source.has_chosen_links = True
+    source.infer_types()
+    return source
+
+
+def _group_of(entry: TableEntry) -> Group:
+    is_relationships = isinstance(entry, Relationships)
+    return Group(entry.files, names_in(entry.name), is_relationships, entry.header)
+
+
+def _open_entry(reader: Reader, entry: TableEntry, group: Group, links: Links) -> list[Table]:
+    try:
+        return _open_tables(reader, group, links)
+    except ArgumentError as error:
+        if links.settings.database is None:
+            raise
+        raise ArgumentError(f"{entry.at}: {error.message}", hint=error.hint) from None  # no file tells the place
+
+
+def _open_tables(reader: Reader, group: Group, links: Links) -> list[Table]:
+    find_no_header = partial(find_edge_list, group, links, links.settings.delimiter, reader.note)
+    return reader.open(group.files, Expectation(group.relationships, find_no_header))
+
+
+def headers_in(group: Group, tables: Sequence[Table], *, is_examined: bool = True) -> list[Header]:
+    """Return the headers of a group's tables."""
+    return [header for table in tables for header in headers_of(table, group, is_examined=is_examined)]
+
+
+class TableSource:
+    """Tables of nodes and of relationships. All headers are checked before anything is loaded."""
+
+    def __init__(self, reader: Reader, opened: Opened, plan: Plan, tables: Tables) -> None:
+        """Bind a plan. Raise ``ArgumentError`` if it does not fit the tables."""
+        self.reader = reader
+        self.opened = opened
+        self.plan = plan
+        self.mappings: Sequence[Mapping] = bind(plan, tables, reader)
+        self.linking: list[object] = []
+        """What the options on links, or the plan, add to the identity of the import."""
         self.key_hints: list[str] = []
         """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
-        self.has_guessed = bool(links.undecided)
+        self.has_guessed = False
         """Whether some table was given neither as nodes nor as relationships."""
-        self.has_chosen_links = bool(links.plan or links.guesses or links.foreign_keys)
+        self.has_chosen_links = False
         """Whether a plan or an option asks for links, beyond the tables that hold relationships."""
-        self._linking: list[object]
-        """What the links add to the identity of the import."""
-        if links.plan is None:
-            planning = Planning(headers, links, options, self._parts, note)
-            self.plan, tables, self.key_hints = planning.plan, planning.tables, planning.key_hints
-            self._linking = [*links.identity(), *planning.recognised_types]
-        else:
-            groups: dict[int, list[Header]] = {}
-            for header in headers:
-                groups.setdefault(id(header.files), []).append(header)
-            self.plan = links.plan
-            tables = dict[TableEntry, list[Header]](zip(self.plan.tables, groups.values(), strict=True))
-            self._linking = []
-        self._headers = apply(self.plan, tables, self._parts)
-        if links.plan or links.guesses:
-            self._linking.append(self.plan.identity())
-        properties = self.plan.value_properties(options.id_property or "id")
-        self.keys = indexed_keys(self._headers, properties, options.id_property)
-        """The label and property of each key."""
-        creating = [header for header in self._headers if any(field.creates_nodes for field in header.all_fields)]
-        self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, properties, guesses_types, note)
-        if creating and guesses_types and options.guess_types is False and not options.id_type:
-            note("--no-guess-types does not apply to the ids of this edge list; --id-type string stores them as text")
+        self.files = reader.files_behind([file for group, _ in opened for file in group.files])
+        self.bytes = sum(mapping.table.size for mapping in self.mappings)
+        self._value_properties = plan.value_properties(reader.options.id_property or "id")
+        self._note_unused_options()
+
+    def _note_unused_options(self) -> None:
+        options, note = self.reader.options, self.reader.note
+        creates_nodes = any(map(new_labels, self._relationship_mappings()))
+        if creates_nodes and self._stores_integers() and options.guess_types is False and not options.id_type:
+            way = f"{Use('id_type', Word('string'))} stores them as text"
+            note(f"{Use('guess_types', False)} does not apply to the ids of this edge list; {way}")
+        headers = [header for _, headers in self.opened for header in headers]
+        headers += (mapping.header for mapping in self.mappings)  # a plan may declare a list
         if options.array_delimiter != ARRAY_DELIMITER and not any(map(_splits_cells, headers)):
-            note(no_effect("--array-delimiter", "no header has :LABEL or a list such as `tags:string[]`"))
-        for hint in self.key_hints:
-            note(hint)
+            note(no_effect(Use("array_delimiter"), "no header has :LABEL or a list such as `tags:string[]`"))
+
+    def _stores_integers(self) -> bool:
+        """Return whether the nodes of an edge list may store their ids as integers."""
+        return not (self.reader.types_ids and self.reader.options.guess_types is False)
+
+    def infer_types(self) -> None:
+        """Let the reader choose one type for each property of a label or a relationship type."""
+        kinds: dict[object, list[Mapping]] = {}
+        for mapping in self.mappings:
+            header = mapping.header
+            kinds.setdefault((header.names or header.where, header.relationships), []).append(mapping)
+        for mappings in kinds.values():
+            selections = self.reader.infer_types([(mapping.table, mapping.selection) for mapping in mappings])
+            for mapping, selection in zip(mappings, selections, strict=True):
+                mapping.selection = selection
 
     @property
-    def headers(self) -> Sequence[Header]:
-        """The completed headers, with one for each foreign key."""
-        return self._headers
+    def notes(self) -> Sequence[str]:
+        return self.reader.notes
 
-    def with_headers(self, headers: Sequence[Header]) -> Self:
-        """Return a source that reads the same files by other headers."""
+    def identity(self) -> list[object]:
+        return [*identity_of(self.reader, self.opened, self.mappings, self.plan), *self.linking]
+
+    @property
+    def alternates_entries(self) -> bool:
+        """Whether the parts of some entries alternate, because they are made from one reading of a table."""
+        runs = [*runs_of(self._node_mappings()), *runs_of(self._relationship_mappings())]
+        return any(len(run) > 1 for run in runs)
+
+    def stored_keys(self) -> list[tuple[str, str]]:
+        """Return the label and property of each key that is stored."""
+        keys: list[tuple[str, str]] = []
+        for mapping in self.mappings:
+            if isinstance(mapping, RelationshipMapping):
+                keys += ((label, self._value_properties[label]) for label in new_labels(mapping))
+                continue
+            for place in sorted(mapping.compared_places) if mapping.header.names else ():
+                field = mapping.header.fields[place]
+                name = field.name or self.reader.options.id_property
+                if name and field.role in (Role.ID, Role.PROPERTY):
+                    keys.append((mapping.header.names[0], name))
+        return list(dict.fromkeys(keys))
+
+    def keys_only(self) -> Self:
+        """Return a source with the same links, whose nodes have only their keys."""
         source = copy(self)
-        source._headers = list(headers)
+        needed = (mapping for mapping in self.mappings if mapping.key or mapping.compared_places)
+        source.mappings = [mapping.without_properties() for mapping in needed]
         return source
 
-    @abstractmethod
-    def _parts(self, header: Header) -> Iterator[Any]:
-        """Yield the parts of one file."""
+    def _node_mappings(self) -> list[NodeMapping]:
+        return [mapping for mapping in self.mappings if isinstance(mapping, NodeMapping)]
 
-    def checksum(self) -> str:
-        """Return a hash of the rows read since ``nodes`` was called, or nothing if ``identity`` covers the rows."""
-        return ""
+    def _relationship_mappings(self) -> list[RelationshipMapping]:
+        return [mapping for mapping in self.mappings if isinstance(mapping, RelationshipMapping)]
 
     def nodes(self) -> Iterator[NodeRows]:
-        """Yield the node parts."""
-        _check_spaces(self._headers, self._node_parts())
+        self.reader.restart_checksum()
+        if any(endpoint.space == ANY_SPACE for mapping in self.mappings for endpoint in mapping.endpoints):
+            _check_spaces([mapping.header for mapping in self.mappings], self._node_parts())
         return self._node_parts()
 
     def _node_parts(self) -> Iterator[NodeRows]:
-        headers = [header for header in self._headers if not header.relationships]
+        mappings = self._node_mappings()
         merged: dict[str, MergedNodes] = {}
-        for header in headers:
-            if not header.mapping.merges:
-                yield from self._parts(header)
-                continue
-            space = id_space(header)
-            if space not in merged:
-                tables = [other for other in headers if other.mapping.merges and id_space(other) == space]
-                merged[space] = MergedNodes(tables, self._parts)
-            yield from merged[space].parts(header)
-        yield from self._endpoint_nodes()
+        for run in runs_of(mappings):
+            # The first reading of a space covers all its tables, and comes just before the first one is loaded.
+            spaces = {mapping.header.id_space for mapping in run if mapping.merges} - merged.keys()
+            merged |= _read_for_merging([m for m in mappings if m.merges and m.header.id_space in spaces])
+            for mapping, rows in map_tables(run):
+                yield merged[mapping.header.id_space].new_nodes(mapping, rows) if mapping.merges else rows
+        note = self.reader.note
+        yield from endpoint_nodes(self._relationship_mappings(), self._value_properties, self._stores_integers(), note)
 
     def relationships(self) -> Iterator[RelationshipRows]:
-        """Yield the relationship parts."""
-        headers = [header for header in self._headers if header.relationships]
-        for (_, merges), tables in groupby(headers, lambda header: (header.entry, header.mapping.merges)):
-            parts = chain.from_iterable(map(self._parts, tables))
-            yield from distinct_links(parts) if merges else parts
+        distinct: dict[Entry, DistinctLinks] = {}
+        for run in runs_of(self._relationship_mappings()):
+            distinct = {m.entry: distinct.get(m.entry) or DistinctLinks() for m in run}  # frees those that are done
+            for mapping, rows in map_tables(run):
+                yield distinct[mapping.entry].new_links(rows) if mapping.merges else rows
+
+
+def _read_for_merging(mappings: Sequence[NodeMapping]) -> dict[str, MergedNodes]:
+    """Read some tables for the first time, and return what was found for each id space."""
+    merged = {mapping.header.id_space: MergedNodes() for mapping in mappings}
+    for mapping, rows in map_tables(mappings):
+        merged[mapping.header.id_space].examine(mapping, rows)
+    for nodes in merged.values():
+        nodes.end_first_reading()
+    return merged
 
 
 def _splits_cells(header: Header) -> bool:
@@ -127,9 +225,7 @@ def _splits_cells(header: Header) -> bool:
 
 
 def _check_spaces(headers: Sequence[Header], nodes: Iterable[NodeRows]) -> None:
-    """If an end may have any label, read the nodes and raise ``ArgumentError`` if two labels share an id."""
-    if not any(one.space == ANY_SPACE for header in headers for one in header.fields):
-        return
+    """Read the nodes for an end that may have any label, and raise ``ArgumentError`` if two labels share an id."""
     spaces: dict[str, IdMap] = {}
     overlapping: list[str] = []
     for rows in nodes:

@@ -15,6 +15,8 @@ from memoradb.core.columns import (
     lift,
 )
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.limits import PROPERTY_KEY_MAX
+from memoradb.core.semantics import is_property_key
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import float_lists
 from memoradb.memql.parameters import normalise
@@ -67,6 +69,11 @@ def check_name(name: object, what: str) -> None:
     """Raise ``ArgumentError`` unless ``name`` is a valid label or relationship type."""
     if not isinstance(name, str) or not name:
         raise ArgumentError(f"{what} is a string that is not empty, not {name!r}.")
+
+
+def key_fault(key: str) -> str | None:
+    """Return why a property key is invalid, or None if it is valid."""
+    return None if is_property_key(key) else f"a property key has 1 to {PROPERTY_KEY_MAX:,} bytes"
 
 
 def named(names: Iterable[str] | Mapping[str, Any]) -> str:

@@ -50,6 +50,8 @@ def flat_object(tree: dict[str, Any], note: Note, kept: dict[str, Any] | None = 
 def _is_value(item: Any) -> bool:
     if type(item) is dict and "crs" not in item:
         return "$type" in item and "_value" in item
+    if type(item) is list and item and type(item[0]) is dict and not _is_value(item[0]):
+        return False  # an array of plain objects is common, and an error for each is slow
     try:
         check_storable(from_json(item) if type(item) is dict or dict in map(type, item[:1]) else item)
     except MemoraDBError:

@@ -8,10 +8,15 @@ from typing import Any
 
 from memoradb.core.columns import Column
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.extras import import_extra
 from memoradb.storage.arrow import column_of
 
-from ..readers.arrow.tables import require_pyarrow
 from .columns import as_column, common_length
+
+
+def require_pyarrow(what: str) -> Any:
+    """Import and return pyarrow, or raise ``MissingExtra`` with the install command."""
+    return import_extra("pyarrow", "arrow", what)
 
 
 def is_pandas(given: object) -> bool:

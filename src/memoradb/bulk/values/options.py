@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from memoradb.core.errors import ConfigurationError
 
-from ..mapping.header import ARRAY_DELIMITER
+from .column_types import ARRAY_DELIMITER
 
 ID_TYPES: Final = ("string", "integer")
 
@@ -31,6 +31,7 @@ class ValueOptions:
     nulls: tuple[str, ...] = ()
     dates: str | None = None
     vectors: tuple[str, ...] = ()
+    encoding: str | None = None
 
     def __post_init__(self) -> None:
         if self.id_type is not None and str(self.id_type).lower() not in ID_TYPES:

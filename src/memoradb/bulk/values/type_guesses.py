@@ -9,10 +9,10 @@ from datetime import datetime
 from itertools import filterfalse, islice
 from typing import Final, Protocol
 
+from ..hints import Use, Word
 from .spellings import DAY_FIRST, DECIMAL_COMMAS, DIGITS_MAX, MONTH_FIRST, SPELLINGS, Spelling
 from .text_values import dimensions_of
 
-SEE_NULL: Final = "if it holds numbers or dates, see --null"
 NULLS: Final = frozenset(("NULL", "null", "\\N", "N/A", "n/a", "NaN", "nan"))
 """What programs write for a missing value, and for nothing else."""
 NULL_MARKERS: Final = NULLS | {"NA", "#N/A", "<NA>", "NaT", "None", "Null", "(null)"}
@@ -139,9 +139,10 @@ class Guess:
         if not self.obstacle or dimensions_of(self.obstacle):  # ``conversion`` advises on vectors
             return None
         if {one.name for one in self._fitting()} == {DAY_FIRST, MONTH_FIRST}:
-            way = "the day or the month could be first, so pass --dates day-first or --dates month-first"
+            day_first = Use("dates", Word("day-first"))
+            way = f"the day or the month could be first, so pass {day_first} or {Use('dates', Word('month-first'))}"
         elif self.possible_null:
-            way = SEE_NULL
+            way = see_null()
         else:
             way = "if it holds numbers or dates, write them as 1234.5 or 2024-01-31, or declare a type"
         return f"stays text because of {self.obstacle[:40]!r}; {way}"
@@ -234,6 +235,11 @@ def _are_words(sample: list[str]) -> bool:
 def _are_mostly_values(texts: Collection[str]) -> bool:
     """Return whether at least half of the texts look like numbers, dates or booleans."""
     return 2 * sum(bool(_VALUE.fullmatch(text) or _NUMERIC.fullmatch(text)) for text in texts) >= len(texts) > 0
+
+
+def see_null() -> str:
+    """Return the hint for a column with a text that may stand for a missing value."""
+    return f"if it holds numbers or dates, see {Use('null')}"
 
 
 def guessed_note(types: Mapping[str, str]) -> str:

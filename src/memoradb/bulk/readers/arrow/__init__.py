@@ -1,1 +1,1 @@
-"""TODO"""
+"""The reader of Parquet, Arrow IPC and data frames. Each is a ``TableParts`` of ``tables``."""

@@ -19,8 +19,8 @@ from memoradb.core.errors import ArgumentError
 from ...files.blocks import open_file, size_of
 from ...files.versioned.stores import file_stamp
 from ...files.versioned.table_files import TableFile
-from ...values.frames import period_texts
-from .tables import TableParts, arrow_file, empty_batch, opening, require_pyarrow
+from ...values.frames import period_texts, require_pyarrow
+from .tables import TableParts, arrow_file, empty_batch, opening
 
 if TYPE_CHECKING:
     import pyarrow

@@ -1,16 +1,13 @@
-"""Read Parquet, Arrow IPC and Feather files and data frames as an import source. Columns are named as in CSV."""
+"""Read Parquet, Arrow IPC and Feather files, and data frames."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
-from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Any, Final
 
-import numpy as np
-
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import Column, IntArray, ListColumn, lift
+from memoradb.core.codec import digest
+from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.packed_vectors import FLOAT32_LIST, VECTOR, Layout
 from memoradb.core.vector_columns import Block, VectorColumn
@@ -19,27 +16,22 @@ from memoradb.storage.arrow import column_of, decoded
 
 from ...files.blocks import open_file
 from ...files.file_groups import paths_of
-from ...files.identity import file_identity, table_identity
-from ...loading.bad_rows import BadRow
-from ...mapping.header import PREVIEW_ROWS, Field, Header, Role, is_annotated, parse_headers, reader_of
-from ...mapping.mapper import Assembly
-from ...mapping.rows import NodeRows, RelationshipRows, choice_of
-from ...planning.links import NO_LINKS, Links
-from ...sources.tables import LinkedSource
-from ...values.flattening import Note, flat_arrays, flat_lists, stored_as_text, text_columns
-from ...values.frames import table_of
+from ...values.annotations import is_annotated
+from ...values.bad_row import BadRow
+from ...values.choices import choice_of, names_in_cell
+from ...values.column_types import why_unparsable
+from ...values.flattening import flat_arrays, flat_lists, stored_as_text, text_columns
+from ...values.frames import require_pyarrow, table_of
 from ...values.ids import Keys
-from ...values.options import NO_OPTIONS, ValueOptions
+from ...values.options import ValueOptions
 from ...values.text_values import parser_of, with_dimensions
 from ...values.typed_json import loads
+from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from . import tables
 from .ipc import ArrowParts
 from .parquet import MAGIC, ParquetParts
 from .partitions import with_partitions
-from .tables import Chained, Derived, TableParts, require_pyarrow
-
-if TYPE_CHECKING:
-    import pyarrow
+from .tables import Chained, Derived, TableParts
 
 PANDAS_INDEX: Final = "__index_level_0__"
 
@@ -59,76 +51,134 @@ def one_table(given: Any) -> TableParts:
     return Chained(with_partitions(found))
 
 
-@dataclass(frozen=True)
-class TableGroup:
-    """A group of node or relationship files. ``names`` holds the labels or type common to all rows."""
+class ArrowReader(Reader):
+    """Opens files and data frames. Nested columns are flattened."""
 
-    files: Sequence[Any]
-    """Paths or data frames."""
-    names: tuple[str, ...]
-    relationships: bool
-    options: ValueOptions
+    def __init__(self, options: ValueOptions) -> None:
+        require_pyarrow("Reading Parquet and Arrow")
+        super().__init__(options)
+        self._groups: list[_Group] = []
 
-    @cached_property
+    def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
+        group = _Group(files[0] if isinstance(files[0], str) else "the table", self.options)
+        self._groups.append(group)
+        flat = [Derived(table, group.flatten) for table in self._open_files(files, group.note_on_first)]
+        return [ArrowTable(table, flat[0].where, group, expectation) for table in flat]
+
+    def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
+        return with_partitions([table_at(file) for file in files], note)
+
+    @property
     def notes(self) -> list[str]:
-        """What was found out about the columns."""
-        return []
+        return [*(note for group in self._groups for note in group.notes), *super().notes]
 
-    @cached_property
-    def _json_columns(self) -> set[str]:
-        """The columns that have become JSON text. Opening the tables fills it."""
-        return set()
 
-    def _note(self, text: str) -> None:
-        first = self.files[0]
-        if (note := f"{first if isinstance(first, str) else 'the table'}: {text}") not in self.notes:
-            self.notes.append(note)
+class _Group:
+    """What the tables that were opened together share."""
 
-    def _open(self) -> list[TableParts]:
-        return with_partitions([table_at(file) for file in self.files], self._note)
+    def __init__(self, first: str, options: ValueOptions) -> None:
+        self._first = first
+        self.options = options
+        self.notes: dict[str, None] = {}
+        self.json_columns: set[str] = set()
+        """The columns that ``flatten`` has turned into JSON text."""
 
-    @cached_property
-    def _tables(self) -> list[TableParts]:
-        return [Derived(table, self._flat) for table in self._open()]
+    def note(self, text: str) -> None:
+        self.notes[text] = None
 
-    def _flat(self, batch: Any) -> Iterator[tuple[str, Any]]:
+    def note_on_first(self, text: str) -> None:
+        self.note(f"{self._first}: {text}")
+
+    def flatten(self, batch: Any) -> Iterator[tuple[str, Any]]:
         for name, array in zip(batch.schema.names, batch.columns, strict=True):
             if name == PANDAS_INDEX and array.type == "int64":
-                self._note(f"`{name}`, the row number of pandas, is left out")
-            elif is_annotated([name]):  # an annotated column means what its header says
+                self.note_on_first(f"`{name}`, the row number of pandas, is left out")
+            elif is_annotated([name]):  # an annotated column means what its name says
                 yield name, _cleaned(array, self.options)
             else:
-                self._json_columns.update(text_columns(name, array.type))
-                for key, flat in flat_arrays(name, array, self._note):
+                self.json_columns.update(text_columns(name, array.type))
+                for key, flat in flat_arrays(name, array, self.note_on_first):
                     yield key, _cleaned(flat, self.options)
 
-    def fingerprints(self) -> list[object]:
-        """Return the identity of each file or frame."""
-        pairs = zip(self.files, self._tables, strict=True)
-        return [file_identity(file) if isinstance(file, str) else table_identity(table) for file, table in pairs]
 
-    def headers(self) -> Iterator[Header]:
-        """Yield the headers of each file."""
-        where, note = self._tables[0].where, self.notes.append
-        for table in self._tables:
-            origin = self, table
-            for header in parse_headers(origin, where, table.names, self.names, self.relationships, note, table.where):
-                header.files = self.files
-                yield header
+class ArrowTable(SharingTable):
+    """One file or data frame."""
 
-    def parts(self, table: TableParts, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        """Yield the parts of one file."""
-        assembly = Assembly(header, id_property=self.options.id_property)
-        done, sent, delimiter = 0, 0, self.options.array_delimiter
-        part_rows = tables.RELATIONSHIP_PART_ROWS if self.relationships else tables.PART_ROWS
-        for batch in table.batches(PREVIEW_ROWS if header.is_preview else part_rows):
-            last = done + batch.num_rows >= table.rows
-            share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
-            yield _part(
-                table.where, header.fields, batch, done, assembly, share, self._note, delimiter, self._json_columns
-            )
-            done += batch.num_rows
-            sent += share
+    has_annotations = True
+
+    def __init__(self, parts: TableParts, where: str, group: _Group, expectation: Expectation) -> None:
+        self._parts = parts
+        self._group = group
+        self._batch_rows = tables.RELATIONSHIP_PART_ROWS if expectation.has_small_rows else tables.PART_ROWS
+        self.note = group.note
+        self.where = where
+        self.at = parts.where
+        self.columns = parts.names
+        self.size = parts.bytes
+
+    def check(self, place: int) -> None:
+        import pyarrow
+
+        column = self._parts.schema.field(place)
+        try:
+            column_of(pyarrow.nulls(0, column.type), column.name)
+        except MemoraDBError as error:
+            raise ArgumentError(f"{self.at}: {error.message}", hint="`name:IGNORE` leaves a column out.") from error
+
+    def fingerprint(self) -> list[object]:
+        import pyarrow
+
+        hashes: list[object] = []
+        for batch in self._parts.batches(tables.PART_ROWS):
+            sink = pyarrow.BufferOutputStream()
+            with pyarrow.ipc.new_stream(sink, batch.schema) as writer:
+                writer.write_batch(batch)
+            hashes.append(digest(sink.getvalue().to_pybytes()).hex())
+        return hashes
+
+    def read_together(self, selections: Sequence[Selection], scan: Scan = WHOLE) -> Iterator[tuple[int, Batch]]:
+        parts = self._parts
+        rows_done = bytes_done = 0
+        for arrays in parts.batches(PREVIEW_ROWS if scan.is_preview else self._batch_rows):
+            is_last = rows_done + arrays.num_rows >= parts.rows
+            size = parts.bytes - bytes_done if is_last else parts.bytes * arrays.num_rows // max(1, parts.rows)
+            for number, selection in enumerate(selections):
+                yield number, self._batch(arrays, selection, rows_done, size)
+            rows_done += arrays.num_rows
+            bytes_done += size
+
+    def _batch(self, arrays: Any, selection: Selection, rows_before: int, size: int) -> Batch:
+        def describe(row: int, reason: str) -> BadRow:
+            cells = (f"{name}: {_shown(arrays.column(i), row)}" for i, name in enumerate(arrays.schema.names))
+            return BadRow(self.at, rows_before + row + 1, reason, f"{{{', '.join(cells)}}}")
+
+        batch = Batch(arrays.num_rows, describe, size)
+        wrong: dict[int, str] = {}
+        for place, wanted in selection.items():
+            array = arrays.column(place)
+            is_json = self.columns[place] in self._group.json_columns
+            if wanted.form is Form.NAMES:
+                batch.names[place] = choice_of([names_in_cell(cell, wanted.separator) for cell in array.to_pylist()])
+            elif wanted.form is Form.IDS and is_json:
+                batch.ids[place] = Keys.of_column(_trees(array))
+            elif wanted.form is Form.IDS:
+                read = partial(Keys.of_arrow, separator=wanted.separator)
+                batch.ids[place] = _readable(read, array, wanted.name, wrong)
+            elif wanted.form is Form.TREES and is_json:
+                batch.values[place] = _trees(array)
+            else:
+                batch.values[place] = self._values(place, wanted, array, wrong)
+        return batch.without(wrong)
+
+    def _values(self, place: int, wanted: Wanted, array: Any, wrong: dict[int, str]) -> Column:
+        note = self._group.note_on_first
+        column = _typed(wanted, array, wrong, self._group.options.array_delimiter)
+        if self.columns[place] in self._group.json_columns:
+            note(stored_as_text(self.columns[place]))
+        is_flattened = wanted.form is Form.VALUES and wanted.type.name is None
+        if is_flattened and hasattr(array, "value_lengths") and array.flatten().null_count:
+            return ListColumn(flat_lists(wanted.name, column.values(), note))
+        return column
 
 
 def _cleaned(array: Any, options: ValueOptions) -> Any:
@@ -153,106 +203,41 @@ def _cleaned(array: Any, options: ValueOptions) -> Any:
     return compute.if_else(is_missing, pyarrow.scalar(None, array.type), array)
 
 
-def _check_type(column: pyarrow.Field, path: str) -> None:
-    """Raise ``ArgumentError`` if the column's Arrow type cannot be stored as a property."""
-    import pyarrow
-
-    try:
-        column_of(pyarrow.nulls(0, column.type), column.name)
-    except MemoraDBError as error:
-        raise ArgumentError(f"{path}: {error.message}", hint="`name:IGNORE` leaves a column out.") from error
+def _trees(texts: Any) -> Column:
+    return ListColumn([text and loads(text, allow_nan=True) for text in texts.to_pylist()])
 
 
-def _part(
-    path: str,
-    fields: Sequence[Field],
-    batch: pyarrow.RecordBatch,
-    done: int,
-    assembly: Assembly,
-    bytes: int,
-    note: Note,
-    array_delimiter: str,
-    json_columns: Collection[str] = (),
-) -> NodeRows | RelationshipRows:
-    columns: dict[int, Column] = {}
-    keys: dict[int, Keys] = {}
-    choices: dict[int, tuple[list[tuple[str, ...]], IntArray]] = {}
-    wrong: dict[int, str] = {}
-    for i, field in enumerate(fields):
-        array: Any = batch.column(i)
-        if field.role is Role.IGNORE:
-            continue
-        if field.role in (Role.LABEL, Role.TYPE):
-            choices[i] = _choice(array, field.role, array_delimiter)
-        elif field.keeps_nesting and batch.schema.names[i] in json_columns:
-            nested = ListColumn([text and loads(text, allow_nan=True) for text in array.to_pylist()])
-            if field.role is Role.PROPERTY:
-                columns[i] = nested
-            else:
-                keys[i] = Keys.of_column(nested)
-        elif field.role is not Role.PROPERTY:
-            keys[i] = _readable(partial(Keys.of_arrow, separator=field.early_split), array, field, wrong)
-        else:
-            columns[i] = _property(field, array, wrong, array_delimiter)
-            if batch.schema.names[i] in json_columns:
-                note(stored_as_text(batch.schema.names[i]))
-            is_flattened = field.type is None and not field.keeps_nesting
-            if is_flattened and hasattr(array, "value_lengths") and array.flatten().null_count:
-                columns[i] = ListColumn(flat_lists(field.name, columns[i].values(), note))
-
-    def describe(row: int, reason: str) -> BadRow:
-        cells = (f"{name}: {_shown(batch.column(i), row)}" for i, name in enumerate(batch.schema.names))
-        return BadRow(path, done + row + 1, reason, f"{{{', '.join(cells)}}}")
-
-    bad: list[BadRow] = []
-    count = batch.num_rows
-    if not wrong:
-        return assembly.rows(count, columns, keys, choices, describe, bytes, bad)
-    good = difference_of(np.arange(count), np.fromiter(wrong, np.int64, len(wrong)))
-    bad += (describe(row, reason) for row, reason in sorted(wrong.items()))
-    return assembly.rows(
-        len(good),
-        {i: column.take(good) for i, column in columns.items()},
-        {i: key.take(good) for i, key in keys.items()},
-        {i: (options, codes.take(good)) for i, (options, codes) in choices.items()},
-        lambda row, reason: describe(int(good[row]), reason),
-        bytes,
-        bad,
-        good,
-    )
-
-
-def _property(field: Field, array: Any, wrong: dict[int, str], array_delimiter: str) -> Column:
-    """Convert a property column. If its header declares a type, parse strings as in CSV."""
-    column = _readable(lambda part: column_of(part, field.name), array, field, wrong)
-    is_vector = field.type == "vector" and not field.array
+def _typed(wanted: Wanted, array: Any, wrong: dict[int, str], array_delimiter: str) -> Column:
+    """Convert an array to a column. If a type is asked for, parse strings as in CSV."""
+    column = _readable(lambda part: column_of(part, wanted.name), array, wanted.name, wrong)
+    kind = wanted.type
+    is_vector = kind.name == "vector" and not kind.is_list
     if is_vector and isinstance(column, VectorColumn):
-        declared = field.options.get("dimensions")
+        declared = kind.options.get("dimensions")
         fit = (one.tag == FLOAT32_LIST and declared in (None, str(one.dimensions)) for one in column.layouts())
         if column.others is None and all(fit):
             blocks = {n: Block(Layout(VECTOR, b.layout.dimensions), b.matrix) for n, b in column.blocks.items()}
             return VectorColumn(blocks, column.references)
         column = ListColumn(column.values())
-    if not isinstance(column, ListColumn) or field.type is None or (field.type == "string" and not field.array):
+    if not isinstance(column, ListColumn) or kind.name is None or (kind.name == "string" and not kind.is_list):
         return column
-    read, read_item = reader_of(field, array_delimiter), parser_of(field.type, field.options)
+    parse, parse_item = kind.parser(array_delimiter), parser_of(kind.name, kind.options)
     found = list(column.items)
     for row, value in enumerate(found):
         try:
             if type(value) is str:
-                found[row] = read(value)
+                found[row] = parse(value)
             elif type(value) is list and is_vector:
-                found[row] = with_dimensions(Vector(tuple(as_floats(value, "A vector"))), field.options)
-            elif type(value) is list and field.array and field.type != "string":
-                found[row] = [read_item(item) if type(item) is str else item for item in value]
+                found[row] = with_dimensions(Vector(tuple(as_floats(value, "A vector"))), kind.options)
+            elif type(value) is list and kind.is_list and kind.name != "string":
+                found[row] = [parse_item(item) if type(item) is str else item for item in value]
         except (MemoraDBError, ValueError) as problem:
-            reason = problem.message if isinstance(problem, MemoraDBError) else str(problem)
-            wrong[row] = f"column `{field.name}`: {reason.removesuffix('.')}"
+            wrong[row] = f"column `{wanted.name}`: {why_unparsable(problem)}"
             found[row] = None
     return lift(found)
 
 
-def _readable[T](read: Callable[[Any], T], array: Any, field: Field, wrong: dict[int, str]) -> T:
+def _readable[T](read: Callable[[Any], T], array: Any, name: str, wrong: dict[int, str]) -> T:
     """Apply ``read`` to an array. Values that MemQL cannot represent become null and are added to ``wrong``."""
     try:
         return read(array)
@@ -260,7 +245,6 @@ def _readable[T](read: Callable[[Any], T], array: Any, field: Field, wrong: dict
         import pyarrow
 
         beyond = set(_unreadable(read, array))
-        name = field.name or f":{field.role.value}"
         wrong |= {row: f"column `{name}`: {_shown(array, row)} is beyond what MemQL can hold" for row in beyond}
         rows = [None if row in beyond else row for row in range(len(array))]
         return read(array.take(pyarrow.array(rows, pyarrow.int64())))
@@ -282,58 +266,3 @@ def _unreadable(read: Callable[[Any], object], array: Any, first: int = 0) -> It
             half = len(array) // 2
             yield from _unreadable(read, array[:half], first)
             yield from _unreadable(read, array[half:], first + half)
-
-
-def _choice(array: Any, role: Role, array_delimiter: str) -> tuple[list[tuple[str, ...]], IntArray]:
-    """Dictionary-encode a column of types, or of labels given as lists or delimited strings."""
-    choice = choice_of([_names(value, role, array_delimiter) for value in array.to_pylist()])
-    assert choice.codes is not None
-    return list(choice.options), choice.codes
-
-
-def _names(value: Any, role: Role, array_delimiter: str) -> tuple[str, ...]:
-    if isinstance(value, list):
-        return tuple(str(name) for name in value if name)
-    if not value:
-        return ()
-    return (str(value),) if role is Role.TYPE else tuple(filter(None, str(value).split(array_delimiter)))
-
-
-class TableSource(LinkedSource):
-    """The import ``Source`` for groups of Parquet and Arrow files."""
-
-    def __init__(
-        self,
-        nodes: Sequence[TableGroup],
-        relationships: Sequence[TableGroup],
-        links: Links = NO_LINKS,
-        options: ValueOptions = NO_OPTIONS,
-    ) -> None:
-        require_pyarrow("Reading Parquet and Arrow")
-        self._nodes = nodes
-        self._relationships = relationships
-        self._notes: list[str] = []
-        self.files = [file for group in (*nodes, *relationships) for file in group.files if isinstance(file, str)]
-        headers = [header for group in (*nodes, *relationships) for header in group.headers()]
-        for header in headers:
-            _, table = header.origin
-            for field, column in zip(header.fields, table.schema, strict=True):
-                if field.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
-                    _check_type(column, table.where)
-        super().__init__(headers, links, self._notes.append, options)
-        self.bytes = sum(header.origin[1].bytes for header in self._headers)
-
-    @property
-    def notes(self) -> list[str]:
-        return [note for group in (*self._nodes, *self._relationships) for note in group.notes] + self._notes
-
-    def identity(self) -> list[object]:
-        groups = [
-            [g.relationships, list(g.names), (not g.relationships and g.options.id_property) or "", g.fingerprints()]
-            for g in (*self._nodes, *self._relationships)
-        ]
-        return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups, *self._linking]
-
-    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        group, table = header.origin
-        return group.parts(table, header)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.columns import Column
 from memoradb.core.errors import ArgumentError
-from memoradb.core.extras import import_extra
 
 from ...files.blocks import open_file
 from ...values.columns import named
@@ -23,11 +22,6 @@ PART_ROWS: Final = 250_000
 
 RELATIONSHIP_PART_ROWS: Final = 1_000_000
 """Relationships per transaction. Each commit re-sorts the adjacency lists, so larger parts mean fewer sorts."""
-
-
-def require_pyarrow(what: str) -> Any:
-    """Import and return pyarrow, or raise ``MissingExtra`` with the install command."""
-    return import_extra("pyarrow", "arrow", what)
 
 
 class TableParts(ABC):

@@ -6,7 +6,6 @@ The usual columns avoid ``to_numpy`` and Python operands, for which pyarrow impo
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -24,10 +23,11 @@ from memoradb.core.temporal_parse import parse_zone
 from memoradb.core.temporal_texts import parse_moments
 from memoradb.storage.arrow import column_of
 
-from ...mapping.header import Field, Role, reader_of, spread
+from ...values.column_types import ColumnType
 from ...values.ids import Keys
 from ...values.text_values import INTEGER_BITS, Parser, default_zone
 from ...values.type_guesses_arrow import ArrowTexts
+from ..table import Form, Selection, spread
 
 compute: Any = pyarrow.compute
 """Typed as ``Any`` because its functions are generated at import time."""
@@ -54,15 +54,16 @@ Found = tuple[dict[int, Column], dict[int, Keys], dict[int, tuple[list[str | Non
 class ArrowBlocks:
     """Parses the blocks of one group of files with pyarrow."""
 
-    def __init__(self, fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> None:
-        self._fields = fields
+    def __init__(self, selection: Selection, width: int, dialect: Dialect, array_delimiter: str) -> None:
+        self._selection = selection
         self._array_delimiter = array_delimiter
-        names = [str(i) for i in range(len(fields))]
-        types = {str(i): pyarrow.string() for i in range(len(fields))}
-        for i, field in enumerate(fields):
-            if field.role is Role.PROPERTY and not (field.array or field.spelling) and field.type in _TYPES:
-                types[str(i)] = _TYPES[field.type]
-        self._used = [str(i) for i, field in enumerate(fields) if field.role is not Role.IGNORE]
+        names = [str(i) for i in range(width)]
+        types = dict.fromkeys(names, pyarrow.string())
+        for place, wanted in selection.items():
+            type = wanted.type
+            if not (type.is_list or type.spelling) and type.name in _TYPES:
+                types[str(place)] = _TYPES[type.name]
+        self._used = [str(place) for place in selection]
         self._texts = [name for name in self._used if types[name] == pyarrow.string()]
         self._skipped = False
         self._names = names
@@ -115,7 +116,7 @@ class ArrowBlocks:
         return None if table is None else {int(name): ArrowTexts(table.column(name)) for name in self._used}
 
     def columns(self, data: bytes, sample_rows: int | None = None) -> Found | None:
-        """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
+        """Return values, ids and encoded names by column number, and the row count; None to fall back."""
         table = self._table(data)
         if table is None:
             return None
@@ -123,59 +124,59 @@ class ArrowBlocks:
             rows = np.array(spread(table.num_rows, sample_rows), np.int64)
             # pyarrow.array() would import pandas, which takes longer than a small import.
             table = table.take(pyarrow.Array.from_buffers(pyarrow.int64(), len(rows), [None, pyarrow.py_buffer(rows)]))
-        properties: dict[int, Column] = {}
+        values: dict[int, Column] = {}
         keys: dict[int, Keys] = {}
         choices: dict[int, tuple[list[str | None], IntArray]] = {}
         for name in self._used:
             number = int(name)
-            field = self._fields[number]
+            wanted = self._selection[number]
             chunks: Any = table.column(name)
             array = chunks.chunk(0) if chunks.num_chunks == 1 else chunks.combine_chunks()
             if isinstance(array, pyarrow.ChunkedArray):
                 array = array.chunk(0) if array.num_chunks else pyarrow.array([], array.type)
-            if field.role in (Role.LABEL, Role.TYPE):
+            if wanted.form is Form.NAMES:
                 choices[number] = _choice(array)
-            elif field.role is not Role.PROPERTY:
-                keys[number] = Keys.of_arrow(array, field.early_split)
+            elif wanted.form is Form.IDS:
+                keys[number] = Keys.of_arrow(array, wanted.separator)
             else:
-                column = self._property(field, array, data)
+                column = self._values(wanted.name, wanted.type, array, data)
                 if column is None:
                     return None
-                properties[number] = column
-        return properties, keys, choices, table.num_rows
+                values[number] = column
+        return values, keys, choices, table.num_rows
 
-    def _property(self, field: Field, array: Any, data: bytes) -> Column | None:
-        if field.array:
-            return self._lists(field, array, data)
-        if field.spelling:
-            if convert := field.spelling.convert:
+    def _values(self, name: str, type: ColumnType, array: Any, data: bytes) -> Column | None:
+        if type.is_list:
+            return self._lists(name, type, array, data)
+        if type.spelling:
+            if convert := type.spelling.convert:
                 distinct = compute.unique(array)
                 texts = [convert(text) if text and text.strip() else None for text in distinct.to_pylist()]
                 array = pyarrow.array(texts, pyarrow.string()).take(compute.index_in(array, distinct))
-            for pattern, replacement in () if convert else field.spelling.steps:
+            for pattern, replacement in () if convert else type.spelling.steps:
                 array = compute.replace_substring_regex(array, pattern, replacement)
             try:
-                array = array.cast(_TYPES[field.spelling.type])
+                array = array.cast(_TYPES[type.spelling.type])
             except pyarrow.ArrowException:
                 return None
-        if field.type in INTEGER_BITS and _may_be_wrapped(array, data):
+        if type.name in INTEGER_BITS and _may_be_wrapped(array, data):
             return None
-        if field.type in _TYPES or field.type in (None, "string"):
-            return column_of(array, field.name)
-        if field.type == "datetime" and (moments := _moments(field, array)) is not None:
+        if type.name in _TYPES or type.name in (None, "string"):
+            return column_of(array, name)
+        if type.name == "datetime" and (moments := _moments(type, array)) is not None:
             return moments
-        return _parsed(array, reader_of(field, self._array_delimiter))
+        return _parsed(array, type.parser(self._array_delimiter))
 
-    def _lists(self, field: Field, array: Any, data: bytes) -> Column | None:
-        if field.type in _ITEMS and compute.min(compute.binary_length(array)).as_py() != 0:
+    def _lists(self, name: str, type: ColumnType, array: Any, data: bytes) -> Column | None:
+        if type.name in _ITEMS and compute.min(compute.binary_length(array)).as_py() != 0:
             try:
                 items = compute.split_pattern(array, self._array_delimiter)
-                lists = items.cast(pyarrow.list_(_TYPES[field.type]))
+                lists = items.cast(pyarrow.list_(_TYPES[type.name]))
             except pyarrow.ArrowException:
                 return None
-            wrapped = field.type in INTEGER_BITS and _may_be_wrapped(lists.flatten(), data)
-            return None if wrapped else column_of(lists, field.name)
-        return _parsed(array, reader_of(field, self._array_delimiter))
+            wrapped = type.name in INTEGER_BITS and _may_be_wrapped(lists.flatten(), data)
+            return None if wrapped else column_of(lists, name)
+        return _parsed(array, type.parser(self._array_delimiter))
 
 
 def _choice(array: Any) -> tuple[list[str | None], IntArray]:
@@ -191,7 +192,7 @@ def _typed(array: Any) -> TypedColumn:
     return column
 
 
-def _moments(field: Field, array: Any) -> Column | None:
+def _moments(type: ColumnType, array: Any) -> Column | None:
     """Parse datetime strings. Return None if one is invalid or has an unusual form."""
     if array.null_count == len(array):
         return None
@@ -204,7 +205,7 @@ def _moments(field: Field, array: Any) -> Column | None:
             seconds, fractions = np.divmod(instants, SECOND_NS)
             moments = datetimes_at(seconds, fractions.astype(np.int32), parse_zone(suffix[0]) or 0)
         else:
-            moments = parse_moments(texts.to_numpy(zero_copy_only=False).tolist(), default_zone(field.options))
+            moments = parse_moments(texts.to_numpy(zero_copy_only=False).tolist(), default_zone(type.options))
     except pyarrow.ArrowException, Declined, ArgumentError:
         return None
     is_valid = _typed(array.is_valid()).data

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
@@ -18,8 +18,9 @@ from memoradb.core.errors import ArgumentError
 from ...files.blocks import Block, read_blocks
 from ...files.charsets import find_encoding
 from ...files.workbooks import sheet_at, split_workbook
-from ...mapping.header import is_annotated, is_apoc
-from ...planning.headerless import Headerless, headerless_edges
+from ...hints import Use
+from ...values.annotations import is_annotated, is_apoc
+from ..table import NoHeader
 from .options import AUTO, CsvOptions
 
 _DELIMITERS: Final = ",;\t|"
@@ -50,11 +51,11 @@ class CsvFile:
         options: CsvOptions,
         note: Callable[[str], None],
         first: CsvFile | None,
-        is_edge_list: Callable[[Headerless], bool] | None = None,
+        find_no_header: Callable[[Sequence[str]], NoHeader | None] | None = None,
     ) -> None:
         """Examine a file. If it has no header, it takes that of ``first``, the first file of its group.
 
-        If the first row seems to be an edge, ``is_edge_list`` decides whether it is read as one.
+        ``find_no_header`` decides from the first lines whether the first row is data.
 
         Raises:
             ArgumentError: the file is not text, or its header is missing or unreadable.
@@ -63,7 +64,7 @@ class CsvFile:
             options = replace(options, delimiter=",", quote='"', encoding="utf-8", multiline=True)
         self.path, self.options = path, options
         self.is_headerless = False
-        """Whether its first row is read as an edge."""
+        """Whether its first row is data."""
         self.note: Callable[[str], None] = lambda text: note(f"{path}: {text}")
         self._encoding = "utf-8" if sheet else find_encoding(path, options.encoding, self.note)
         lines = self._sample()
@@ -88,26 +89,29 @@ class CsvFile:
             if sample and first._has_rows:  # after a file with only a header, this is what the caller expects
                 self.note(f"no header found; it is read with that of {first.path}")
             return
-        edges = headerless_edges(lines, options.delimiter) if is_edge_list and options.skip_lines is None else None
-        if edges and is_edge_list and is_edge_list(edges):
+        if find_no_header and options.skip_lines is None and (layout := find_no_header(lines)):
             self.is_headerless = True
-            self.columns, self._skipped = edges.columns, edges.comments
-            self.dialect = replace(self.dialect, delimiter=edges.delimiter)
-            *names, last = (f"`{name}`" for name in edges.columns if name)
+            self.columns, self._skipped = layout.columns, layout.comments
+            self.dialect = replace(self.dialect, delimiter=layout.delimiter)
+            *names, last = (f"`{name}`" for name in layout.columns if name)
             self.note(
-                f"line {edges.comments + 1} is read as data, with the columns {', '.join(names)} and {last}; "
-                f"if it is the header, pass --skip-lines {edges.comments}"
+                f"line {layout.comments + 1} is read as data, with the columns {', '.join(names)} and {last}; "
+                f"if it is the header, pass {Use('skip_lines', layout.comments)}"
             )
             return
         if not sample:
             raise ArgumentError(f"{path} is empty: its first line names the columns.")
-        if fault := sample[0].error or (not is_utf8(_encoded(raw)) and "the header is not UTF-8; pass --encoding"):
+        if fault := sample[0].error or (
+            not is_utf8(_encoded(raw)) and f"the header is not UTF-8; pass {Use('encoding')}"
+        ):
             raise ArgumentError(f"{path}:{sample[0].line}: {fault}.")
         if first is not None and [c.lower() for c in self.columns] == [c.lower() for c in first.columns]:
             self.columns = first.columns
         self._skipped = sample[0].line + sample[0].text.count("\n")
         if any(map(str.strip, above)):
-            self.note(f"the header is line {sample[0].line}; the lines above it are skipped (--skip-lines sets this)")
+            self.note(
+                f"the header is line {sample[0].line}; the lines above it are skipped ({Use('skip_lines')} sets this)"
+            )
         if options.delimiter is None and self.dialect.delimiter != ",":
             self.note(f"the delimiter is {self.dialect.delimiter!r}")
         if options.quote == AUTO and self.dialect.quote == "'":
@@ -137,7 +141,7 @@ class CsvFile:
             texts = [row[0] or "" for row in rows.values() if row]
             for mark in _DELIMITERS + " ":
                 if mark in raw or (is_plain and mark != " " and texts and all(mark in text for text in texts)):
-                    self.note(f"read as one column; if {mark!r} separates columns, pass it as --delimiter")
+                    self.note(f"read as one column; if {mark!r} separates columns, pass it as {Use('delimiter')}")
                     if (
                         mark not in raw
                         and len({text.count(mark) for text in texts}) == 1
@@ -154,7 +158,7 @@ class CsvFile:
             if is_wider and all(cell and not _NUMBER.fullmatch(cell) for cell in row):
                 raise ArgumentError(
                     f"{self.path}: {raw[:80]!r} looks like a title, and line {line} like the header.",
-                    hint=f"Pass --skip-lines {line - 1} if so, or else --skip-lines 0.",
+                    hint=f"Pass {Use('skip_lines', line - 1)} if so, or else {Use('skip_lines', 0)}.",
                 )
 
     def blocks(self, is_preview: bool = False) -> Iterator[Block]:
@@ -175,7 +179,7 @@ class CsvFile:
                         self.note(rule.note)
                         starts = _line_starts(data)
             if self.options.trim is None and not self._trims and _is_padded(data, dialect):
-                self.note("some values begin or end with spaces, which texts keep; --trim removes them")
+                self.note(f"some values begin or end with spaces, which texts keep; {Use('trim', True)} removes them")
             last = data[-_SAMPLE_BYTES:].rstrip().rpartition(b"\n")[2] or last
             block = replace(block, data=data, line=block.line + above)
             yield block
@@ -186,7 +190,9 @@ class CsvFile:
         start, end = _edges(self.dialect)
         space = "[" + " \t".replace(self.dialect.delimiter, "") + "]"
         pattern = f"{start}{space}++({_quoted(self.dialect)})?|(?<!{space}){space}++{end}"
-        return _Rule(space, pattern, "spaces around names and values are removed (--no-trim keeps those of values)")
+        return _Rule(
+            space, pattern, f"spaces around names and values are removed ({Use('trim', False)} keeps those of values)"
+        )
 
     def _rules(self) -> Iterator[_Rule]:
         def line(firsts: str, pattern: str, note: str) -> _Rule:

@@ -7,7 +7,7 @@ from typing import Final
 
 from memoradb.core.errors import ConfigurationError
 
-from ...hints import no_effect
+from ...hints import Use, no_effect
 from ...values.options import ValueOptions
 
 AUTO: Final = "auto"
@@ -21,7 +21,6 @@ class CsvOptions(ValueOptions):
     delimiter: str | None = None
     quote: str | None = AUTO
     multiline: bool | None = None
-    encoding: str | None = None
     skip_lines: int | None = None
 
     def check(self) -> None:
@@ -41,18 +40,14 @@ class CsvOptions(ValueOptions):
     def _quote(self) -> str | None:
         return '"' if self.quote == AUTO else self.quote
 
-    def after_parsing(self) -> ValueOptions:
-        """Return the options that remain for ``conversion``. The CSV reader guesses types itself, which is faster."""
-        return ValueOptions(vectors=self.vectors, id_type=self.id_type, id_property=self.id_property)
-
     def notes_without_text(self, reason: str) -> list[str]:
         """Return a note for each given option about CSV text, for an import that parses none."""
         given = {
-            "--delimiter": self.delimiter is not None,
-            "--quote": self.quote != AUTO,
-            "--multiline-fields" if self.multiline else "--no-multiline-fields": self.multiline is not None,
-            "--encoding": self.encoding is not None,
-            "--skip-lines": self.skip_lines is not None,
+            Use("delimiter"): self.delimiter is not None,
+            Use("quote"): self.quote != AUTO,
+            Use("multiline_fields", bool(self.multiline)): self.multiline is not None,
+            Use("encoding"): self.encoding is not None,
+            Use("skip_lines"): self.skip_lines is not None,
         }
         return [no_effect(name, reason) for name, is_given in given.items() if is_given]
 

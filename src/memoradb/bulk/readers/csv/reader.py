@@ -1,4 +1,4 @@
-"""Read CSV files as an import source, one part per block of records.
+"""Read CSV files and the sheets of workbooks, one batch for each block of records.
 
 If pyarrow is installed, it parses blocks that follow RFC 4180 and contain only valid values, without per-row Python
 calls. All other blocks go through ``records``, which gives the same result for valid input and reports the line and
@@ -7,268 +7,270 @@ column of each error.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
-from memoradb.core.columns import Column, IntArray, lift
+import numpy as np
+
+from memoradb.core.columns import lift
 from memoradb.core.csv_records import Dialect, Record, is_plain, records
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.text_files import not_utf8
 from memoradb.core.values import Value
 
-from ... import hints as wording
-from ...files import blocks
 from ...files.blocks import Block, size_of
-from ...files.identity import file_identity
-from ...loading.bad_rows import BadRow
-from ...mapping.header import ID_ROLES, IGNORED, NO_MAPPING, Field, Header, Role, parse_headers, reader_of
-from ...mapping.mapper import Assembly
-from ...mapping.rows import NodeRows, RelationshipRows, choice_of
-from ...planning.endpoint_names import names_edges
-from ...planning.headerless import PREDICATE, Headerless
-from ...planning.links import NO_LINKS, Links, type_for
-from ...sources.tables import LinkedSource
+from ...hints import Use
+from ...values.bad_row import BadRow
+from ...values.choices import Choice, choice_of
+from ...values.column_types import ColumnType, why_unparsable
 from ...values.ids import Keys
+from ...values.options import ValueOptions
 from ...values.type_guesses import Guess, guessed_note
+from ..table import WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from .layout import CsvFile, decoded, is_utf8
 from .options import CsvOptions
 
 if TYPE_CHECKING:
     from .arrow_blocks import ArrowBlocks
 
-_MULTILINE: Final = "some quoted fields span lines (--no-multiline-fields makes them bad rows)"
+
+class CsvReader(Reader):
+    """Opens CSV files. One without a header takes that of the first file of its group."""
+
+    types_ids = True
+
+    def __init__(self, options: CsvOptions) -> None:
+        options.check()
+        super().__init__(options)
+        self._options = options
+
+    def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
+        first = CsvFile(files[0], self._options, self.note, None, expectation.find_no_header)
+        others = [CsvFile(path, self._options, self.note, first) for path in files[1:]]
+        return [CsvTable(file, first, self.note) for file in (first, *others)]
+
+    @property
+    def remaining_options(self) -> ValueOptions:
+        """Types are inferred from the texts, which is faster than converting parsed rows."""
+        options = self.options
+        return ValueOptions(vectors=options.vectors, id_type=options.id_type, id_property=options.id_property)
+
+    def infer_types(self, readings: Sequence[tuple[Table, Selection]]) -> list[Selection]:
+        """Read the files, and give each untyped column the type that fits all its values."""
+        guesses: dict[str, Guess] = {}
+        for table, selection in readings:
+            assert isinstance(table, CsvTable)
+            settings = table.file.dialect.delimiter == ";", bool(self.options.guess_types), self.options.dates
+            examined = {place: selection[place].name for place in self._examined(selection)}
+            table.show_texts({place: guesses.setdefault(name, Guess(*settings)) for place, name in examined.items()})
+        types: dict[str, str] = {}
+        selections: list[Selection] = []
+        for _, selection in readings:
+            typed = dict(selection)
+            for place in self._examined(selection):
+                wanted = selection[place]
+                if type := self._inferred(wanted, guesses[wanted.name]):
+                    types[wanted.name] = type.name or "string"
+                    typed[place] = replace(wanted, type=type)
+            selections.append(typed)
+        self._note_types(readings, types, guesses)
+        return selections
+
+    def _note_types(
+        self, readings: Sequence[tuple[Table, Selection]], types: dict[str, str], guesses: dict[str, Guess]
+    ) -> None:
+        first = readings[0][0]
+        assert isinstance(first, CsvTable)
+        if types:
+            is_guessing = any(self._is_guessed(wanted) for _, selection in readings for wanted in selection.values())
+            first.file.note(guessed_note(types) + (f" ({Use('guess_types', False)} keeps text)" if is_guessing else ""))
+        for name, type in types.items():
+            if remark := guesses[name].remark(name, type != "string"):
+                first.file.note(f"`{name}` {remark}")
+
+    def _is_scalar(self, wanted: Wanted) -> bool:
+        is_value = wanted.form in (Form.VALUES, Form.TREES)
+        return is_value and not wanted.type.is_list and wanted.name not in self.options.vectors
+
+    def _is_guessed(self, wanted: Wanted) -> bool:
+        is_wanted = wanted.is_plain if self.options.guess_types is None else self.options.guess_types
+        return is_wanted and wanted.type.name is None and self._is_scalar(wanted)
+
+    def _examined(self, selection: Selection) -> list[int]:
+        """Return the columns whose type is guessed, and then those in which ``dates`` may find dates like 3/4/2025."""
+        places = [place for place, wanted in selection.items() if self._is_guessed(wanted)]
+        for place, wanted in selection.items() if self.options.dates else ():
+            if place not in places and self._is_scalar(wanted) and wanted.type.name in (None, "date", "localdatetime"):
+                places.append(place)
+        return places
+
+    def _inferred(self, wanted: Wanted, guess: Guess) -> ColumnType | None:
+        """Return a column's type, or None if it keeps the one that it has."""
+        if not self._is_guessed(wanted) and (wanted.is_compared or not guess.has_ordered_dates):
+            return None
+        spelling = None if wanted.is_compared else guess.spelling
+        name = spelling.type if spelling else guess.type or "string"
+        if wanted.type.name not in (None, name):
+            return None
+        if wanted.is_compared and name not in ("long", "date"):  # only these keep the spelling of an id
+            name = "string"
+        return replace(wanted.type, name=name, spelling=spelling)
 
 
-@dataclass(frozen=True)
-class CsvGroup:
-    """The files of one table. ``names`` holds the labels or type common to all rows."""
+class CsvTable(SharingTable):
+    """One file or sheet."""
 
-    files: Sequence[str]
-    names: tuple[str, ...]
-    relationships: bool
-    options: CsvOptions
-    has_header_line: bool | None = None
-    """None unless a plan says it."""
+    has_annotations = True
 
-    def headers(self, links: Links, note: Callable[[str], None]) -> Iterator[Header]:
-        """Examine each file and yield its headers."""
-        first = CsvFile(self.files[0], self.options, note, None, partial(self._is_edge_list, links, note))
-        for file in (first, *(CsvFile(path, self.options, note, first) for path in self.files[1:])):
-            columns = [name or f"column_{i}" for i, name in enumerate(file.columns, 1)]
-            for header in parse_headers(
-                file, first.path, columns, self.names, self.relationships, note, file.header_at
-            ):
-                header.files, header.has_header_line = self.files, not first.is_headerless
-                for i, name in enumerate(file.columns):
-                    if not name and not i and first.has_row_numbers:
-                        header.fields[0] = IGNORED
-                        first.note("column 1 has no name and holds row numbers, so it is left out")
-                    elif not name:
-                        first.note(f"column {i + 1} has no name; any values in it are stored as `{columns[i]}`")
-                yield header
+    def __init__(self, file: CsvFile, first: CsvFile, note: Callable[[str], None]) -> None:
+        self.file = file
+        self.note = note
+        self.where = first.path
+        self.at = file.header_at
+        self.size = size_of(file.path)
+        self.has_header_line = not first.is_headerless
+        self.columns = [name or f"column_{number}" for number, name in enumerate(file.columns, 1)]
+        for place, name in enumerate(file.columns):
+            if not name and not place and first.has_row_numbers:
+                self.row_numbers = (0,)
+                first.note("column 1 has no name and holds row numbers, so it is left out")
+            elif not name:
+                first.note(f"column {place + 1} has no name; any values in it are stored as `{self.columns[place]}`")
 
-    def _is_edge_list(self, links: Links, note: Callable[[str], None], edges: Headerless) -> bool:
-        """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
-        if self.has_header_line is not None:
-            return not self.has_header_line
-        path = self.files[0]
-        named = {end.rpartition("=")[2].partition(":")[0] for end in (*links.sources, *links.targets)}
-        positions = {str(number) for number, name in enumerate(edges.columns, 1) if name}
-        if named.issuperset(edges.first_row[:2]) or named - {"source", "target", *positions}:  # they refer to a header
-            return False
-        if edges.is_doubtful:  # a header comes first, unless it would leave the relationships without a type
-            return self.relationships and not self.names and not named
-        if path not in links.undecided:
-            return self.relationships
-        if (edges.is_typical and len(links.undecided) == 1) or names_edges(os.path.basename(path)):
-            return True
-        if len(links.undecided) > 1 or not edges.is_complete:  # as relationships, some rows could be left out
-            way = "put a header line before it"
-        elif PREDICATE in edges.columns:
-            way = f"add {wording.option('relationships', path)}"
-        else:
-            way = f"add {wording.option('relationships', f'{type_for(self.names[0])}={path}')}"
-        note(f"{path}: the first row is read as the header; if the file is an edge list without one, {way}")
-        return False
+    def read_together(self, selections: Sequence[Selection], scan: Scan = WHOLE) -> Iterator[tuple[int, Batch]]:
+        parsers = [_BlockParser(self.file, selection) for selection in selections]
+        for block in self.file.blocks(scan.is_preview):
+            is_regular = self._is_regular(block)
+            for number, parser in enumerate(parsers):
+                batch = parser.with_arrow(block, scan.sample_rows) if is_regular else None
+                yield number, batch or parser.record_by_record(block)
 
-
-def _guess_types(headers: Sequence[Header]) -> None:
-    """Read the files of one table, and give its untyped columns the types that fit all their values."""
-    guesses: dict[str, Guess] = {}
-    options, is_guessing = headers[0].origin.options, any(map(_guessed_columns, headers))
-    places = {header: _guessed_columns(header) + _date_columns(header) for header in headers}
-    for header, columns in places.items():
-        settings = header.origin.dialect.delimiter == ";", bool(options.guess_types), options.dates
-        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(*settings)) for i in columns}
-        unread = header.origin.blocks()
-        while undecided and (block := next(unread, None)):
-            fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
-            _BlockReader(replace(header, fields=fields, relationships=False, mapping=NO_MAPPING)).guess(
-                block, undecided
-            )
-            undecided = {i: guess for i, guess in undecided.items() if not guess.is_text}
-    types: dict[str, str] = {}
-    for header, columns in places.items():
-        guessed = _guessed_columns(header)
-        for i in columns:
-            one = header.fields[i]
-            if i not in guessed and not (guesses[one.name].has_ordered_dates and not one.is_key):
-                continue
-            spelling = None if one.is_key else guesses[one.name].spelling
-            type = spelling.type if spelling else guesses[one.name].type or "string"
-            if one.type not in (None, type):
-                continue
-            # Ids are compared as text, and only these types keep their spelling.
-            types[one.name] = type if not one.is_key or type in ("long", "date") else "string"
-            header.fields[i] = replace(one, type=types[one.name], spelling=spelling, is_guessed=one.type is None)
-    note = headers[0].origin.note
-    if types:
-        note(guessed_note(types) + (" (--no-guess-types keeps text)" if is_guessing else ""))
-    for name, type in types.items():
-        if remark := guesses[name].remark(name, type != "string"):
-            note(f"`{name}` {remark}")
-
-
-def _guessed_columns(header: Header) -> list[int]:
-    wanted = header.origin.options.guess_types
-    return [i for i, one in _scalars(header) if one.type is None and (one.is_guessed if wanted is None else wanted)]
-
-
-def _date_columns(header: Header) -> list[int]:
-    """Return the other columns in which the option ``dates`` may find dates like 3/4/2025."""
-    if not header.origin.options.dates:
-        return []
-    guessed = _guessed_columns(header)
-    return [i for i, one in _scalars(header) if one.type in (None, "date", "localdatetime") and i not in guessed]
-
-
-def _scalars(header: Header) -> Iterator[tuple[int, Field]]:
-    """Yield the properties that are neither lists nor vectors, with their positions."""
-    for i, one in enumerate(header.fields):
-        if one.role is Role.PROPERTY and not one.array and one.name not in header.origin.options.vectors:
-            yield i, one
-
-
-class _BlockReader:
-    """Parses the blocks of a file into parts."""
-
-    def __init__(self, header: Header) -> None:
-        self._file: CsvFile = header.origin
-        self._fields, self._is_reread, self._sample_rows = header.fields, header.is_reread, header.sample_rows
-        self._options = options = self._file.options
-        self._dialect = self._file.dialect
-        self._assembly = Assembly(header, options.id_type, options.id_property)
-        self._ids = [i for i, f in enumerate(self._fields) if f.role in ID_ROLES]
-        self._parsers: dict[int, Callable[[str], Value]] = {}
-        for i, one in enumerate(self._fields):
-            if one.role is Role.PROPERTY:
-                self._parsers[i] = reader_of(one, options.array_delimiter)
-        self._arrow = arrow_blocks(self._fields, self._dialect, options.array_delimiter)
+    def show_texts(self, guesses: dict[int, Guess]) -> None:
+        """Show each guess the texts of its column, until all have settled on text."""
+        unread = self.file.blocks()
+        while guesses and (block := next(unread, None)):
+            parser = _BlockParser(self.file, {place: Wanted(Form.VALUES, self.columns[place]) for place in guesses})
+            if self._is_regular(block) and parser.arrow and (texts := parser.arrow.texts(block.data)):
+                for place, guess in guesses.items():
+                    guess.see_many(texts[place])
+            else:
+                columns = parser.record_by_record(block).values
+                for place, guess in guesses.items():
+                    guess.see(columns.pop(place).values())
+            guesses = {place: guess for place, guess in guesses.items() if not guess.is_text}
 
     def _is_regular(self, block: Block) -> bool:
         """Return whether a block follows RFC 4180, and note fields that span lines."""
-        is_regular = is_plain(block.data, replace(self._dialect, multiline=False))
-        if not is_regular and (is_regular := is_plain(block.data, self._dialect)):
-            self._file.note(_MULTILINE)
+        if is_plain(block.data, replace(self.file.dialect, multiline=False)):
+            return True
+        if is_regular := is_plain(block.data, self.file.dialect):
+            _note_multiline(self.file)
         return is_regular
 
-    def guess(self, block: Block, guesses: dict[int, Guess]) -> None:
-        """Show each guess the texts of its column in one block."""
-        if self._is_regular(block) and self._arrow is not None and (texts := self._arrow.texts(block.data)):
-            for i, guess in guesses.items():
-                guess.see_many(texts[i])
-            return
-        columns = self._exactly(block).columns
-        for i, guess in guesses.items():
-            guess.see(columns.pop(self._fields[i].name).values())
 
-    def part(self, block: Block) -> NodeRows | RelationshipRows:
-        """Parse one block, with pyarrow if possible."""
-        if self._is_regular(block) and self._arrow is not None:
-            found = self._arrow.columns(block.data, self._sample_rows)
-            if found is not None:
-                columns, keys, texts, count = found
-                choices = {i: (self._named(i, options), codes) for i, (options, codes) in texts.items()}
-                return self._assembly.rows(count, columns, keys, choices, _Lines(block, self._dialect), block.bytes, [])
-        return self._exactly(block)
+class _BlockParser:
+    """Parses the selected columns of a file's blocks."""
 
-    def _named(self, column: int, options: Sequence[str | None]) -> list[tuple[str, ...]]:
-        """Parse each distinct value of a ``:LABEL`` or ``:TYPE`` column into a tuple of names."""
-        if self._fields[column].role is Role.TYPE:
-            return [(option,) if option else () for option in options]
-        split = self._fields[column].options.get("separator", self._options.array_delimiter)
-        return [tuple(filter(None, option.split(split))) if option else () for option in options]
+    def __init__(self, file: CsvFile, selection: Selection) -> None:
+        self._file = file
+        self._selection = dict(sorted(selection.items()))
+        delimiter = file.options.array_delimiter
+        self._parsers = {
+            place: wanted.type.parser(delimiter)
+            for place, wanted in selection.items()
+            if wanted.form in (Form.VALUES, Form.TREES)
+        }
+        self.arrow = arrow_blocks(self._selection, len(file.columns), file.dialect, delimiter)
 
-    def _exactly(self, block: Block) -> NodeRows | RelationshipRows:
-        """Parse a block record by record, collecting every bad row."""
-        fields, width = self._fields, len(self._fields)
-        table: list[list[Value]] = [[] for _ in fields]
+    def with_arrow(self, block: Block, sample_rows: int | None) -> Batch | None:
+        """Parse a regular block with pyarrow. Return None if that is missing, or gives up."""
+        found = self.arrow.columns(block.data, sample_rows) if self.arrow else None
+        if found is None:
+            return None
+        values, ids, texts, count = found
+        names = {place: self._names(place, options, codes) for place, (options, codes) in texts.items()}
+        return Batch(count, _Lines(block, self._file.dialect), block.bytes, values, ids, names)
+
+    def _names(self, place: int, texts: Sequence[str | None], codes: Any) -> Choice:
+        """Split each distinct text of a column into names."""
+        if separator := self._selection[place].separator:
+            return Choice([tuple(filter(None, (text or "").split(separator))) for text in texts], codes)
+        return Choice([(text,) if text else () for text in texts], codes)
+
+    def record_by_record(self, block: Block) -> Batch:
+        """Parse any block, and collect every bad row."""
         kept: list[Record] = []
-        places: list[int] = []
-        bad: list[BadRow] = []
-        whole = is_utf8(block.data)
-        for place, record in enumerate(records(decoded(block.data), self._dialect, block.line)):
-            error = record.error
-            if error is None and not whole and not is_utf8(raw := record.text.encode("utf-8", "surrogateescape")):
-                error = f"the row is {not_utf8(raw)}; --encoding names another encoding"
-            if error is None and len(record.fields) != width:
-                error = f"{len(record.fields)} fields where the header has {width}"
-            if error is not None and self._is_reread:
-                continue  # reported with the nodes
-            if "\n" in record.text:
-                self._file.note(_MULTILINE)
-            if record.error and '\\"' in record.text:
-                error = f'{error}; write a quote inside a field as "", not with a backslash'
-            if error is None:
-                row: list[Value] = []
-                for i, text in enumerate(record.fields):
-                    parser = self._parsers.get(i)
-                    if parser is None or text is None:
-                        row.append(text)
-                        continue
-                    try:
-                        row.append(parser(text))
-                    except (MemoraDBError, ValueError) as problem:
-                        reason = problem.message if isinstance(problem, MemoraDBError) else str(problem)
-                        error = f"column {i + 1}, `{fields[i].name}`: {reason.removesuffix('.')}"
-                        break
-                else:
-                    kept.append(record)
-                    places.append(place)
-                    for column, value in zip(table, row, strict=True):
-                        column.append(value)
-            if error is not None:
-                bad.append(BadRow(block.file, record.line, error, record.text))
-        columns: dict[int, Column] = {i: lift(table[i]) for i in self._parsers}
-        keys = {i: Keys.of_texts(table[i]) for i in self._ids}
-        texts = {i: table[i] for i, f in enumerate(fields) if f.role in (Role.LABEL, Role.TYPE)}
-        choices: dict[int, tuple[list[tuple[str, ...]], IntArray]] = {}
-        for i, values in texts.items():
-            options, codes = _choice_of_texts(values)
-            choices[i] = self._named(i, options), codes
 
         def describe(row: int, reason: str) -> BadRow:
             return BadRow(block.file, kept[row].line, reason, kept[row].text)
 
-        return self._assembly.rows(len(kept), columns, keys, choices, describe, block.bytes, bad, places)
+        batch = Batch(0, describe, block.bytes)
+        columns: dict[int, list[Any]] = {place: [] for place in self._selection}
+        positions: list[int] = []
+        is_all_utf8 = is_utf8(block.data)
+        for position, record in enumerate(records(decoded(block.data), self._file.dialect, block.line)):
+            if "\n" in record.text:
+                _note_multiline(self._file)
+            if fault := self._fault_of(record, is_all_utf8):
+                batch.malformed.append(BadRow(block.file, record.line, fault, record.text))
+            elif isinstance(row := self._parsed(record), str):
+                batch.unparsable.append(BadRow(block.file, record.line, row, record.text))
+            else:
+                kept.append(record)
+                positions.append(position)
+                for column, value in zip(columns.values(), row, strict=True):
+                    column.append(value)
+        batch.count = len(kept)
+        batch.positions = np.array(positions, np.int64)
+        for place, cells in columns.items():
+            form = self._selection[place].form
+            if form is Form.IDS:
+                batch.ids[place] = Keys.of_texts(cells)
+            elif form is Form.NAMES:
+                distinct = choice_of([(text,) for text in cells])
+                batch.names[place] = self._names(place, [text for (text,) in distinct.options], distinct.codes)
+            else:
+                batch.values[place] = lift(cells)
+        return batch
+
+    def _fault_of(self, record: Record, is_all_utf8: bool) -> str | None:
+        """Return why a record is no row of this file."""
+        if record.error and '\\"' in record.text:
+            return f'{record.error}; write a quote inside a field as "", not with a backslash'
+        if record.error:
+            return record.error
+        if not is_all_utf8 and not is_utf8(raw := record.text.encode("utf-8", "surrogateescape")):
+            return f"the row is {not_utf8(raw)}; {Use('encoding')} names another encoding"
+        if len(record.fields) != len(self._file.columns):
+            return f"{len(record.fields)} fields where the header has {len(self._file.columns)}"
+        return None
+
+    def _parsed(self, record: Record) -> list[Value] | str:
+        """Return the selected cells of a record, or why one of them cannot be parsed."""
+        row: list[Value] = []
+        for place, wanted in self._selection.items():
+            text = record.fields[place]
+            parser = self._parsers.get(place)
+            try:
+                row.append(text if parser is None or text is None else parser(text))
+            except (MemoraDBError, ValueError) as problem:
+                return f"column {place + 1}, `{wanted.name}`: {why_unparsable(problem)}"
+        return row
 
 
-def arrow_blocks(fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> ArrowBlocks | None:
-    """Return the fast block reader, or None if pyarrow is not installed."""
+def _note_multiline(file: CsvFile) -> None:
+    file.note(f"some quoted fields span lines ({Use('multiline_fields', False)} makes them bad rows)")
+
+
+def arrow_blocks(selection: Selection, width: int, dialect: Dialect, array_delimiter: str) -> ArrowBlocks | None:
+    """Return the fast parser of blocks, or None if pyarrow is not installed."""
     try:
         from .arrow_blocks import ArrowBlocks
     except ImportError:
         return None
-    return ArrowBlocks(fields, dialect, array_delimiter)
-
-
-def _choice_of_texts(texts: Sequence[str | None]) -> tuple[list[str | None], IntArray]:
-    choice = choice_of([(text,) for text in texts])  # pyright: ignore[reportArgumentType]
-    assert choice.codes is not None
-    return [option[0] for option in choice.options], choice.codes
+    return ArrowBlocks(selection, width, dialect, array_delimiter)
 
 
 class _Lines:
@@ -288,34 +290,3 @@ class _Lines:
             self._records.append(next(self._unread))
         record = self._records[row]
         return BadRow(self._block.file, record.line, reason, record.text)
-
-
-class CsvSource(LinkedSource):
-    """The import ``Source`` for groups of CSV files. All headers are validated before anything is loaded."""
-
-    def __init__(self, nodes: Sequence[CsvGroup], relationships: Sequence[CsvGroup], links: Links = NO_LINKS) -> None:
-        self._groups = (*nodes, *relationships)
-        self._notes: dict[str, None] = {}
-        self.files = [file for group in self._groups for file in group.files]
-        note = self._notes.setdefault
-        options = self._groups[0].options if self._groups else CsvOptions()
-        headers = [header for group in self._groups for header in group.headers(links, note)]
-        super().__init__(headers, links, note, options, options.guess_types is not False)
-        self.bytes = sum(size_of(header.origin.path) for header in self._headers)
-        tables: dict[object, list[Header]] = {}
-        for header in self._headers:
-            tables.setdefault((header.names or header.where, header.relationships), []).append(header)
-        for headers in tables.values():
-            _guess_types(headers)
-
-    @property
-    def notes(self) -> list[str]:
-        return list(self._notes)
-
-    def identity(self) -> list[object]:
-        parts = [[g.relationships, list(g.names), [file_identity(f) for f in g.files]] for g in self._groups]
-        options = [group.options.identity() for group in self._groups[:1]]
-        return ["csv", blocks.BLOCK_BYTES, *options, *parts, *self._linking]
-
-    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        return map(_BlockReader(header).part, header.origin.blocks(header.is_preview))

@@ -11,8 +11,9 @@ from memoradb.core.errors import ArgumentError, MissingExtra
 from memoradb.core.extras import extra_hint, import_extra
 
 from ...files.urls import masked, without_password
+from ...hints import Use
 from ...values.columns import named
-from .snapshot import Encoded, Fetch, Reference, Table
+from .snapshot import Encoded, Fetch, Reference, TableSchema
 
 sqlalchemy: Any = import_extra("sqlalchemy", "sql", "Importing from a database server")
 
@@ -81,7 +82,7 @@ class AlchemySnapshot:
             way = "to import one, add ?options=-csearch_path=NAME to the URL"
             self.notes.append(f"left out the schemas {named(others)}; {way}")
 
-    def describe(self, name: str) -> Table:
+    def describe(self, name: str) -> TableSchema:
         with self._explained(name), warnings.catch_warnings():
             # It warns of each type that it does not know, but we take the values as the driver gives them.
             warnings.simplefilter("ignore", sqlalchemy.exc.SAWarning)
@@ -103,7 +104,7 @@ class AlchemySnapshot:
         encoded: dict[str, Encoded] = {
             column: "fraction" for column in columns if column not in key and _allows_fractions(types[column])
         }
-        return Table(name, columns, key, tuple(references), encoded, arrays)
+        return TableSchema(name, columns, key, tuple(references), encoded, arrays)
 
     def count(self, table: str, null_in: Sequence[str] = ()) -> int:
         statement = self._from(table, sqlalchemy.func.count())
@@ -147,7 +148,7 @@ class AlchemySnapshot:
             hint = None
             if getattr(error, "connection_invalidated", False):
                 cause = f"the connection broke ({cause})"
-                hint = "What was loaded is kept. Run the import again with --resume."
+                hint = f"What was loaded is kept. Run the import again with {Use('resume', True)}."
             # The original error is not chained, since a driver may quote the password.
             raise ArgumentError(f"{what} cannot be read: {cause}.", hint=hint) from None
 

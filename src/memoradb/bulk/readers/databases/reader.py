@@ -1,17 +1,15 @@
-"""Read the tables of a plan from a snapshot of a database, in parts of bounded size."""
+"""Read the tables of a snapshot of a database, in batches of bounded size."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import Any, Final
 
-import numpy as np
 from msgspec import msgpack
 
-from memoradb.core.array_sets import difference_of
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, ListColumn
 from memoradb.core.errors import ArgumentError
@@ -19,20 +17,17 @@ from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 
 from ...files.addresses import canonical
+from ...files.urls import is_url
 from ...hints import did_you_mean
-from ...loading.bad_rows import BadRow
-from ...mapping.conversion import mapped
-from ...mapping.header import Field, Header, Role, reader_of
-from ...mapping.mapper import Assembly
-from ...mapping.plan import Nodes, Plan, Relationships, names_in
-from ...mapping.rows import NodeRows, RelationshipRows, choice_of
-from ...planning.links import Links
-from ...sources.tables import LinkedSource
+from ...values.bad_row import BadRow
+from ...values.choices import choice_of, names_in_cell
+from ...values.column_types import convert_column
 from ...values.columns import named
 from ...values.ids import Keys
 from ...values.options import ValueOptions
 from ...values.text_values import Parser, text_of
-from .snapshot import Fetch, Snapshot, Table
+from ..table import WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, Table
+from .snapshot import Fetch, Snapshot, TableSchema
 from .values import column_of, joined, nested_column_of
 
 PART_BYTES: Final = 1 << 23
@@ -61,100 +56,118 @@ class _Part:
     size: int = 0
 
 
-@dataclass(frozen=True)
-class _Origin:
-    """A table, with what is known of its rows."""
+def open_snapshot(address: str) -> Snapshot:
+    """Connect to a database and begin reading it. The caller closes the result.
 
-    table: Table
-    count: int
-    kinds: dict[str, set[str]] = field(default_factory=dict)
-    """The kinds of values that were seen in each column."""
+    Raises:
+        ArgumentError: the database cannot be read.
+        MissingExtra: SQLAlchemy or the driver is not installed.
+    """
+    if is_url(address):
+        from .alchemy import AlchemySnapshot
+
+        return AlchemySnapshot(address)
+    from .sqlite import SqliteSnapshot
+
+    return SqliteSnapshot(address)
 
 
-class DatabaseSource(LinkedSource):
-    """The import ``Source`` for a database. The ``files`` of the plan's entries are names of tables."""
+class DatabaseReader(Reader):
+    """Opens the tables of a snapshot by their names. Open all of them before reading any."""
 
-    def __init__(self, snapshot: Snapshot, address: str, plan: Plan, options: ValueOptions) -> None:
-        """Prepare to read an open snapshot.
-
-        Raises:
-            ArgumentError: the plan does not fit the database.
-        """
-        self._snapshot = snapshot
+    def __init__(self, snapshot: Snapshot, address: str, options: ValueOptions) -> None:
+        super().__init__(options)
         self._address = canonical(address)
-        self._options = options
-        self._origins: dict[str, _Origin] = {}
-        self._notes: list[str] = []
+        self.snapshot = snapshot
+        self._tables: dict[str, DatabaseTable] = {}
+        self._linked_columns: set[tuple[str, str]] = set()
         self._checksum = b""
-        self.files = [self._address]
-        headers = [self._header(entry, name) for entry in plan.tables for name in entry.files]
-        self._linked_columns = _linked_columns([origin.table for origin in self._origins.values()])
-        super().__init__(headers, Links(plan=plan), self._notes.append, options)
-        self.bytes = sum(header.origin.count for header in self._headers)
-        """Progress is measured in rows, since a database does not tell their size."""
 
-    def _header(self, entry: Nodes | Relationships, name: str) -> Header:
-        if name not in self._origins:
-            known = [*self._snapshot.tables, *self._snapshot.derived]
+    def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
+        known = [*self.snapshot.tables, *self.snapshot.derived]
+        for name in files:
             if name not in known:
-                hint = did_you_mean(name, known, "tables")
-                raise ArgumentError(f"{entry.at}: the database has no table `{name}`.", hint=hint)
-            self._origins[name] = _Origin(self._snapshot.describe(name), self._snapshot.count(name))
-        origin = self._origins[name]
-        columns = origin.table.columns
-        fields = [Field(column) for column in columns]  # no name is parsed: `a:int` is a name here
-        is_relationships = isinstance(entry, Relationships)
-        names = names_in(entry.type if is_relationships else entry.label)
-        return Header(origin, name, columns, fields, names, is_relationships, name, files=entry.files)
+                raise ArgumentError(f"the database has no table `{name}`.", hint=did_you_mean(name, known, "tables"))
+            if name not in self._tables:
+                schema = self.snapshot.describe(name)
+                self._tables[name] = DatabaseTable(self, schema, self.snapshot.count(name))
+                self._linked_columns |= _linked_columns([schema])
+        return [self._tables[name] for name in files]
+
+    def files_behind(self, given: Sequence[Any]) -> list[str]:
+        return [self._address]
+
+    def is_linked(self, table: str, column: str) -> bool:
+        """Return whether a column is on either side of a foreign key of the open tables."""
+        return (table, column) in self._linked_columns
 
     @property
     def notes(self) -> list[str]:
-        mixed: list[str] = []
-        for name, origin in self._origins.items():
-            by_kinds: dict[str, list[str]] = {}
-            for column, kinds in origin.kinds.items():
-                if len(kinds) > 1:
-                    by_kinds.setdefault(" and ".join(sorted(kinds)), []).append(column)
-            for kinds, columns in by_kinds.items():
-                verb = "mixes" if len(columns) == 1 else "mix"
-                mixed.append(f"{name}: {named(columns)} {verb} {kinds}; each value keeps its type")
-        return [*self._notes, *mixed]
-
-    def identity(self) -> list[object]:
-        tables = [[header.where, list(header.columns)] for header in self._headers]
-        return ["database", self._address, PART_BYTES, tables, self._options.id_property or "", *self._linking]
+        return [*super().notes, *(note for table in self._tables.values() for note in table.notes_on_mixed_kinds())]
 
     def checksum(self) -> str:
         return self._checksum.hex()
 
-    def nodes(self) -> Iterator[NodeRows]:
+    def restart_checksum(self) -> None:
         self._checksum = digest()
-        return super().nodes()
 
-    def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        table: Table = header.origin.table
-        assembly = Assembly(header, id_property=self._options.id_property)
-        names = _needed_columns(header)
+    def add_to_checksum(self, packed: bytes) -> None:
+        """Let the checksum cover some rows."""
+        self._checksum = digest(self._checksum, packed)
+
+
+class DatabaseTable(Table):
+    """A table or view. The database picks the selected columns, so each selection is read by itself."""
+
+    def __init__(self, reader: DatabaseReader, schema: TableSchema, count: int) -> None:
+        self._reader = reader
+        self._schema = schema
+        self._kinds: dict[str, set[str]] = {}
+        """The kinds of values that were seen in each column."""
+        self.note = reader.note
+        self.where = self.at = schema.name
+        self.columns = schema.columns
+        self.size = count  # a database does not tell the bytes of its rows
+
+    def notes_on_mixed_kinds(self) -> Iterator[str]:
+        """Name the columns in which the rows so far have values of several kinds."""
+        by_kinds: dict[str, list[str]] = {}
+        for column, kinds in self._kinds.items():
+            if len(kinds) > 1:
+                by_kinds.setdefault(" and ".join(sorted(kinds)), []).append(column)
+        for kinds, columns in by_kinds.items():
+            verb = "mixes" if len(columns) == 1 else "mix"
+            yield f"{self.where}: {named(columns)} {verb} {kinds}; each value keeps its type"
+
+    def read(self, selection: Selection, scan: Scan = WHOLE) -> Iterator[Batch]:
+        names = self._fetched_columns(selection, scan)
         if not names:  # PostgreSQL allows such a table
             return
-        done = 0
-        with self._snapshot.select(table.name, names) as fetch:
-            for part in self._read(header, names, fetch):
+        nested = {self.columns[place] for place, wanted in selection.items() if wanted.form in (Form.TREES, Form.IDS)}
+        rows_before = 0
+        with self._reader.snapshot.select(self._schema.name, names) as fetch:
+            for part in self._parts(names, nested, fetch):
                 columns = {name: joined(part.pieces.pop(name)) for name in names}
-                _see_kinds(header, columns)
-                yield self._assembled(header, assembly, columns, done, part.count)
-                done += part.count
+                yield self._batch(columns, selection, rows_before, part.count)
+                rows_before += part.count
 
-    def _read(self, header: Header, names: Sequence[str], fetch: Fetch) -> Iterator[_Part]:
+    def _fetched_columns(self, selection: Selection, scan: Scan) -> list[str]:
+        """Return the selected columns, and the primary key, by which the report of bad rows names a row."""
+        if scan.counts_rows:  # the rows must come in the same order and parts each time
+            return list(self.columns)
+        used = [name for place, name in enumerate(self.columns) if place in selection or name in self._schema.key]
+        return used or list(self.columns)
+
+    def _parts(self, names: Sequence[str], nested: Collection[str], fetch: Fetch) -> Iterator[_Part]:
         """Yield the rows in parts, whose limits depend only on the rows. The checksum covers what was yielded."""
         part = _Part({name: [] for name in names})
         wanted = 1
         while rows := fetch(wanted):
             packed = _packed(rows)
-            self._checksum = digest(self._checksum, packed)
+            self._reader.add_to_checksum(packed)
             cells = list(chain.from_iterable(rows))
             for place, name in enumerate(names):
-                part.pieces[name].append(self._column(header, name, cells[place :: len(names)]))
+                part.pieces[name].append(self._column(name, cells[place :: len(names)], name in nested))
             part.count += len(rows)
             part.size += len(packed)
             wanted = min(_FETCH_GROWTH * wanted, 1 + _FETCH_BYTES * len(rows) // len(packed))
@@ -164,65 +177,38 @@ class DatabaseSource(LinkedSource):
         if part.count:
             yield part
 
-    def _column(self, header: Header, name: str, cells: list[Any]) -> Column:
-        table: Table = header.origin.table
-        if self._options.cleans:
-            cells = list(map(self._options.cleaned, cells))
+    def _column(self, name: str, cells: list[Any], is_nested: bool) -> Column:
+        options = self._reader.options
+        if options.cleans:
+            cells = list(map(options.cleaned, cells))
         # The two sides of a foreign key may declare different types, so they are compared as they are stored.
-        is_linked = (table.name, name) in self._linked_columns
-        convert = nested_column_of if header.fields[table.columns.index(name)].keeps_nesting else column_of
-        return convert(cells, None if is_linked else table.encoded.get(name))
+        encoded = None if self._reader.is_linked(self._schema.name, name) else self._schema.encoded.get(name)
+        return (nested_column_of if is_nested else column_of)(cells, encoded)
 
-    def _assembled(
-        self, header: Header, assembly: Assembly, read: dict[str, Column], done: int, count: int
-    ) -> NodeRows | RelationshipRows:
-        """Give the columns of a part the roles of a header. ``done`` is the number of rows before it."""
-        used = {
-            place: read[header.columns[place]] for place, one in enumerate(header.fields) if one.role is not Role.IGNORE
-        }
-        wrong: dict[int, str] = {}
-        for place, column in used.items():
-            one = header.fields[place]
-            if one.role is Role.PROPERTY and one.type is not None:
-                parse = reader_of(one, self._options.array_delimiter)
-                used[place] = mapped(one.name, column, partial(_parsed, parse), wrong)
-        good = difference_of(np.arange(count), np.fromiter(wrong, np.int64, len(wrong))) if wrong else None
-
-        def describe_read(row: int, reason: str) -> BadRow:
-            cells = ", ".join(f"{name}: {_shown(column.item(row))}" for name, column in read.items())
-            return BadRow(header.where, done + row + 1, reason, f"{{{cells}}}")
-
+    def _batch(self, columns: dict[str, Column], selection: Selection, rows_before: int, count: int) -> Batch:
         def describe(row: int, reason: str) -> BadRow:
-            return describe_read(row if good is None else int(good[row]), reason)
+            cells = ", ".join(f"{name}: {_shown(column.item(row))}" for name, column in columns.items())
+            return BadRow(self.where, rows_before + row + 1, reason, f"{{{cells}}}")
 
-        columns: dict[int, Column] = {}
-        keys: dict[int, Keys] = {}
-        choices: dict[int, Any] = {}
-        for place, column in used.items():
-            kept = column if good is None else column.take(good)
-            role = header.fields[place].role
-            if role is Role.PROPERTY:
-                columns[place] = kept
-            elif role is Role.TYPE:
-                types = choice_of([(str(type),) if type else () for type in kept.values()])
-                choices[place] = types.options, types.codes
+        batch = Batch(count, describe, count)
+        wrong: dict[int, str] = {}
+        for place, wanted in selection.items():
+            name = self.columns[place]
+            column = columns[name]
+            if wanted.form is Form.IDS:
+                batch.ids[place] = Keys.of_column(column)
+            elif wanted.form is Form.NAMES:
+                batch.names[place] = choice_of([names_in_cell(cell, wanted.separator) for cell in column.values()])
+            elif wanted.type.name is None:
+                self._kinds.setdefault(name, set()).update(_kinds_in(column))
+                batch.values[place] = column
             else:
-                keys[place] = Keys.of_column(kept)
-        bad = [describe_read(row, reason) for row, reason in sorted(wrong.items())]
-        return assembly.rows(count - len(wrong), columns, keys, choices, describe, count, bad, good)
+                parse = wanted.type.parser(self._reader.options.array_delimiter)
+                batch.values[place] = convert_column(wanted.name, column, partial(_parsed, parse), wrong)
+        return batch.without(wrong)
 
 
-def _needed_columns(header: Header) -> list[str]:
-    """Return the columns that a header uses, and the primary key, by which the report of bad rows names a row."""
-    # Rows that are identified by their position must come in the same order and parts each time.
-    if header.first_row_key is not None:
-        return list(header.columns)
-    pairs = zip(header.columns, header.fields, strict=True)
-    used = [name for name, one in pairs if one.role is not Role.IGNORE or name in header.origin.table.key]
-    return used or list(header.columns)
-
-
-def _linked_columns(tables: Collection[Table]) -> set[tuple[str, str]]:
+def _linked_columns(tables: Collection[TableSchema]) -> set[tuple[str, str]]:
     """Return the table and name of each column on either side of a foreign key."""
     linked: set[tuple[str, str]] = set()
     for table in tables:
@@ -240,21 +226,15 @@ def _packed(rows: Sequence[tuple[Any, ...]]) -> bytes:
         return ascii(rows).encode()
 
 
-def _see_kinds(header: Header, columns: dict[str, Column]) -> None:
-    """Record the kinds of values in the stored columns of a part, for the note on those that mix them."""
-    for name, one in zip(header.columns, header.fields, strict=True):
-        if one.role is not Role.PROPERTY or one.type is not None:
-            continue
-        column = columns[name]
-        if isinstance(column, TextColumn):
-            types: set[type] = {str}
-        elif isinstance(column, ListColumn):
-            types = set(map(type, column.items))
-        else:
-            nulls = column.nulls()
-            types = {type(column.item(0 if nulls is None else int(nulls.argmin())))}
-        kinds = header.origin.kinds.setdefault(name, set())
-        kinds.update(_KINDS.get(one, "dates") for one in types - {type(None)})
+def _kinds_in(column: Column) -> set[str]:
+    if isinstance(column, TextColumn):
+        types: set[type] = {str}
+    elif isinstance(column, ListColumn):
+        types = set(map(type, column.items))
+    else:
+        nulls = column.nulls()
+        types = {type(column.item(0 if nulls is None else int(nulls.argmin())))}
+    return {_KINDS.get(one, "dates") for one in types - {type(None)}}
 
 
 def _parsed(parse: Parser, value: Value) -> Value:

@@ -23,7 +23,7 @@ class Reference:
 
 
 @dataclass(frozen=True)
-class Table:
+class TableSchema:
     """The declaration of a table or a view."""
 
     name: str
@@ -47,7 +47,7 @@ class Snapshot(Protocol):
     notes: list[str]
     """What else the database has that is not read."""
 
-    def describe(self, name: str) -> Table:
+    def describe(self, name: str) -> TableSchema:
         """Return the declaration of one of ``tables`` or ``derived``."""
         ...
 

@@ -6,18 +6,17 @@ one that keeps our snapshot, and those of the host program's connections.
 
 from __future__ import annotations
 
-import os
 import re
 import sqlite3
 import string
 from collections.abc import Generator, Sequence
-from contextlib import closing, contextmanager
-from pathlib import Path
+from contextlib import contextmanager
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from .snapshot import Encoded, Fetch, Reference, Table
+from ...files.sqlite_files import connect, error_code
+from .snapshot import Encoded, Fetch, Reference, TableSchema
 
 LOCK_SECONDS: Final = 5.0
 """How long to wait for a writer's lock, as ``sqlite3`` does by default."""
@@ -38,21 +37,9 @@ _HINTS: Final = {
     "folder once with sqlite3, and import the file there.",
     sqlite3.SQLITE_CANTOPEN: "Check that the file exists and that you may read it.",
 }
-_OF_DATABASES: Final = (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_READONLY)
-"""The errors that only a database causes."""
 _HIDDEN: Final = 1
 """The value of ``hidden`` for a virtual table's hidden column. Generated columns have higher ones."""
 _ASCII_LOWER: Final = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
-
-
-def is_sqlite(path: str) -> bool:
-    """Return whether a file is a database of SQLite, even a locked or damaged one."""
-    try:
-        with closing(_connect(path, timeout=0)) as connection:
-            (pages,) = connection.execute("PRAGMA page_count").fetchone()
-    except sqlite3.Error as error:
-        return _code(error) in _OF_DATABASES
-    return pages > 0  # SQLite takes an empty file for a new database
 
 
 class SqliteSnapshot:
@@ -65,7 +52,7 @@ class SqliteSnapshot:
         self.derived: list[str] = []
         self.notes: list[str] = []
         with self._explained():
-            self._connection = _connect(path, LOCK_SECONDS)
+            self._connection = connect(path, LOCK_SECONDS)
         try:
             self._rows("BEGIN")
             self._list_tables()  # the first read takes the snapshot
@@ -85,7 +72,7 @@ class SqliteSnapshot:
             else:
                 self.derived.append(name)
 
-    def describe(self, name: str) -> Table:
+    def describe(self, name: str) -> TableSchema:
         columns = self._rows("SELECT name, type FROM pragma_table_xinfo(?) WHERE hidden != ?", name, _HIDDEN)
         encoded: dict[str, Encoded] = {}
         for column, declared in columns:
@@ -97,7 +84,7 @@ class SqliteSnapshot:
         key = self._key(name)
         if key and self.count(name, null_in=key):  # SQLite allows this, and such a key does not identify the rows
             key = ()
-        return Table(name, names, key, self._references(name), encoded)
+        return TableSchema(name, names, key, self._references(name), encoded)
 
     def _key(self, table: str) -> tuple[str, ...]:
         return tuple(
@@ -147,17 +134,7 @@ class SqliteSnapshot:
             yield
         except sqlite3.Error as error:
             what = self._path if table is None else f"The table `{table}` of {self._path}"
-            raise ArgumentError(f"{what} cannot be read: {error}.", hint=_HINTS.get(_code(error))) from error
-
-
-def _connect(path: str, timeout: float) -> sqlite3.Connection:
-    uri = Path(os.path.realpath(path)).as_uri()
-    return sqlite3.connect(f"{uri}?mode=ro", uri=True, timeout=timeout, isolation_level=None)
-
-
-def _code(error: sqlite3.Error) -> int:
-    """Return the primary result code. An error of the Python module, such as one of decoding, has none."""
-    return getattr(error, "sqlite_errorcode", 0) & 0xFF
+            raise ArgumentError(f"{what} cannot be read: {error}.", hint=_HINTS.get(error_code(error))) from error
 
 
 def _quoted(name: str) -> str:

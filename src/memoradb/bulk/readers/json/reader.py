@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import dataclass, field, replace
+import os
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import chain, islice
 from typing import Any, Final
 
 from memoradb.core.columns import Column, lift
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.values import Value
 
+from ...files.blocks import size_of
+from ...files.charsets import find_encoding
+from ...files.file_groups import split_object
 from ...files.foreign import check_record
-from ...loading.bad_rows import BadRow
-from ...loading.storable import key_fault
-from ...mapping.header import PREVIEW_ROWS, Field, Header, Role
-from ...mapping.mapper import Assembly
-from ...mapping.rows import NodeRows, RelationshipRows, choice_of
+from ...hints import Use, Word
+from ...values.bad_row import BadRow
+from ...values.choices import choice_of, names_in_cell
+from ...values.columns import key_fault, named
 from ...values.flattening import Note, flat_object
 from ...values.ids import Keys
 from ...values.options import ValueOptions
-from ...values.type_guesses import NULL_MARKERS, SEE_NULL, Guess
-from .files import Records
-from .records import BadRecord, bad_row, column_runs, parsed, properties_of, rejected
+from ...values.type_guesses import NULL_MARKERS, Guess, see_null
+from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table
+from .files import Records, read_records, read_tables
+from .records import BadRecord, Record, bad_row, column_runs, parsed, properties_of, rejected
 
 _NESTED: Final = frozenset((dict, list))
 _EPOCH_MS: Final = range(10**11, 4 * 10**12)
@@ -32,97 +36,161 @@ _COLUMNS_MAX: Final = 1_000
 """Columns that a header lists. The others are stored too, but cannot be keys or ends."""
 _MEMBERS_MAX: Final = 100
 """Members of the first record that are examined for dates and money."""
+_NOTES_MAX: Final = 100
+"""Maximum notes on the files of an import; every record could otherwise add some."""
 
 
-@dataclass(frozen=True)
-class JsonTable:
-    """The objects of a file, or of an array in it. ``where`` names the table, and ``records`` reads it."""
+class JsonReader(Reader):
+    """Opens files of JSON records, and the arrays in a file that is one object, such as ``shop.json/orders``."""
 
-    file: str
-    where: str
-    bytes: int
-    records: Callable[[], Iterable[Records]]
-    has_label: bool
-    """Whether the caller gave the label."""
-    note: Note
-    options: ValueOptions
-    _begun: list[Iterator[Records]] = field(default_factory=list)
-    """The reading that the preview began, until the next one continues it."""
+    def __init__(self, options: ValueOptions) -> None:
+        super().__init__(options)
+        self.is_examined = True
+        """Whether a table lists the columns of all its rows, which takes a reading, or only those of the first."""
+        self.arrays: dict[str, dict[str, list[Records]]] = {}
+        """The records of the files that are sets of tables."""
+        self._tables: dict[tuple[str, bool], JsonTable] = {}
 
-    def header(self, names: tuple[str, ...], relationships: bool, is_linked: bool) -> Header:
-        """Return the header. Unless the table ``is_linked``, it has only the first rows' columns, to save a reading."""
-        if self.has_label and not is_linked:
-            return Header(self, self.where, [], [], names, relationships, self.where)
-        # What is flattened is told when the rows are stored, since a plan may leave it out.
-        parts = (self._rows(part, lambda _: None) for part in (self._checked() if is_linked else self._preview))
-        found = dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row)
-        columns = list(islice((name for name in found if key_fault(name) is None), _COLUMNS_MAX))
-        fields = [Field(name, is_guessed=is_linked) for name in columns]
-        return Header(self, self.where, columns, fields, names, relationships, self.where)
+    def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
+        return [self.table(path, is_named=True) for path in files]
 
-    def parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        """Yield the parts."""
-        listed, id_property = set(header.columns), self.options.id_property
-        assembly = Assembly(header, id_property=None if id_property in listed else id_property)
-        fields = zip(header.columns, header.fields, strict=True)
-        nested = {name for name, one in fields if one.keeps_nesting or one.role is Role.IGNORE}
-        for part in self._preview if header.is_preview else self._checked():
-            lines, rows, bad = self._rows(part, self.note, nested)
-            for first, stop, found in column_runs(rows, 0, len(rows)):
-                columns, keys, choices = {}, {}, {}
-                for i, (name, one) in enumerate(zip(header.columns, header.fields, strict=True)):
-                    if one.role is Role.IGNORE or (
-                        name not in found and one.role is Role.PROPERTY and one.key_of is None
-                    ):
-                        continue
-                    column = found[name] if name in found else lift([None] * (stop - first))
-                    if one.role is Role.PROPERTY:
-                        columns[i] = column
-                    elif one.role is Role.TYPE:
-                        types = choice_of([(str(type),) if type else () for type in column.values()])
-                        choices[i] = types.options, types.codes
-                    else:
-                        keys[i] = _keys(column)
-                describe = partial(bad_row, self.file, lines[first:stop])
-                size, left_out = part.bytes * (stop == len(rows)), bad * (not first and not header.is_reread)
-                unlisted = {name: column for name, column in found.items() if name not in listed}
-                if header.is_reread:
-                    unlisted = {}
-                yield assembly.rows(stop - first, columns, keys, choices, describe, size, left_out, unlisted=unlisted)
+    def files_behind(self, given: Sequence[Any]) -> list[str]:
+        return list(dict.fromkeys((split_object(path) or (path,))[0] for path in given))
+
+    def table(self, path: str, is_named: bool) -> JsonTable:
+        """Open one table. It ``is_named`` if the user has said what its rows are."""
+        if (path, is_named) not in self._tables:
+            self._tables[path, is_named] = self._open(path, is_named)
+        return self._tables[path, is_named]
+
+    def _open(self, path: str, is_named: bool) -> JsonTable:
+        if member := split_object(path):
+            return self.array(*member, is_named)
+        records = partial(read_records, path, self.encoding_of(path), False, partial(self.note_on, path))
+        return JsonTable(self, path, path, size_of(path), records, is_named)
+
+    def array(self, file: str, name: str, is_named: bool) -> JsonTable:
+        """Open one of the arrays in a file that is a set of tables."""
+        if file not in self.arrays:
+            self.arrays[file] = read_tables(file, self.encoding_of(file))
+        if (parts := self.arrays[file].get(name)) is None:
+            raise ArgumentError(f"{file} has no table `{name}`; it has {named(self.arrays[file])}.")
+        return JsonTable(self, file, f"{file}{os.sep}{name}", sum(part.bytes for part in parts), parts.copy, is_named)
+
+    def encoding_of(self, path: str) -> str:
+        """Return the encoding in which to read a file."""
+        return find_encoding(path, self.options.encoding, partial(self.note_on, path))
+
+    def note_on(self, path: str, text: str) -> None:
+        """Add a note on a file or table, unless there are many."""
+        if len(self._notes) < _NOTES_MAX:
+            self.note(f"{path}: {text}")
+
+
+@dataclass(slots=True)
+class _Objects:
+    """The records of one part, as flat objects."""
+
+    lines: list[tuple[int, bytes]]
+    """The line and the text of each good record."""
+    rows: list[dict[str, Value]]
+    bad: list[BadRow]
+
+
+class JsonTable(SharingTable):
+    """The objects of a file, or of an array in it."""
+
+    def __init__(
+        self,
+        reader: JsonReader,
+        file: str,
+        where: str,
+        size: int,
+        records: Callable[[], Iterable[Records]],
+        is_named: bool,
+    ) -> None:
+        self._reader = reader
+        self._options = reader.options
+        self._records = records
+        self._is_named = is_named
+        self._note = partial(reader.note_on, where)
+        self._begun: list[Iterator[Records]] = []
+        """The reading that the preview began, until the next one continues it."""
+        self.file = file
+        self.note = reader.note
+        self.where = self.at = where
+        self.size = size
+
+    @cached_property
+    def columns(self) -> list[str]:  # pyright: ignore[reportIncompatibleVariableOverride] - it takes a reading
+        """The members that can be selected. All others are ``Batch.unlisted``."""
+        if self._is_named and not self._reader.is_examined:
+            return []
+        found: dict[str, None] = {}
+        for part in self._checked() if self._reader.is_examined else self._preview:
+            # What is flattened is told when the rows are stored, since a plan may leave it out.
+            found |= dict.fromkeys(chain.from_iterable(self._flatten(parsed(part), lambda _: None).rows))
+        return list(islice((name for name in found if key_fault(name) is None), _COLUMNS_MAX))
+
+    def read_together(self, selections: Sequence[Selection], scan: Scan = WHOLE) -> Iterator[tuple[int, Batch]]:
+        for part in self._preview if scan.is_preview else self._checked():
+            records = parsed(part) if len(selections) == 1 else list(parsed(part))
+            for number, selection in enumerate(selections):
+                objects = self._flatten(records, self._note, self._unflattened(selection))
+                for batch in self._batches(objects, selection, part.bytes):
+                    yield number, batch
+
+    def _unflattened(self, selection: Selection) -> set[str]:
+        """Return the members that stay nested, because they are wanted like that or not at all."""
+        flat = {self.columns[place] for place, wanted in selection.items() if wanted.form in (Form.VALUES, Form.NAMES)}
+        return set(self.columns) - flat
+
+    def _batches(self, objects: _Objects, selection: Selection, size: int) -> Iterator[Batch]:
+        listed = set(self.columns)
+        for first, stop, found in column_runs(objects.rows, 0, len(objects.rows)):
+            describe = partial(bad_row, self.file, objects.lines[first:stop])
+            batch = Batch(stop - first, describe, size if stop == len(objects.rows) else 0)
+            batch.malformed = [] if first else objects.bad
+            batch.unlisted = {name: column for name, column in found.items() if name not in listed}
+            for place, wanted in selection.items():
+                column = found.get(self.columns[place])
+                if column is None and wanted.form is Form.VALUES:
+                    continue  # no object of this part has the member
+                column = lift([None] * batch.count) if column is None else column
+                if wanted.form is Form.IDS:
+                    batch.ids[place] = _keys(column)
+                elif wanted.form is Form.NAMES:
+                    batch.names[place] = choice_of([names_in_cell(cell, wanted.separator) for cell in column.values()])
+                else:
+                    batch.values[place] = column
+            yield batch
 
     @cached_property
     def _preview(self) -> list[Records]:
         """The first records, as at most one part."""
-        rest = iter(self.records())
+        rest = iter(self._records())
         first = list(islice(rest, 1))
         self._begun.append(chain(iter(first), rest))  # an iterator releases the part once it is read
         return [replace(part, texts=part.texts[:PREVIEW_ROWS], lines=part.lines[:PREVIEW_ROWS]) for part in first]
 
     def _checked(self) -> Iterator[Records]:
         """Yield the records, after a look at the first."""
-        for number, part in enumerate(self._begun.pop() if self._begun else self.records()):
+        for number, part in enumerate(self._begun.pop() if self._begun else self._records()):
             first = None if number else next((tree for _, _, tree in parsed(part)), None)
-            if type(first) is dict and (remark := check_record(self.file, first, self.has_label)):
-                self.note(remark)
-            if type(first) is dict and (ways := _conversions(first, self.options)):
-                self.note(f"JSON has no dates or money, so these values stay as written: {'; '.join(ways)}")
+            if type(first) is dict and (remark := check_record(self.file, first, self._is_named)):
+                self._note(remark)
+            if type(first) is dict and (ways := _conversions(first, self._options)):
+                self._note(f"JSON has no dates or money, so these values stay as written: {'; '.join(ways)}")
             if not number:
                 records = [tree for _, _, tree in islice(parsed(part), PREVIEW_ROWS) if type(tree) is dict]
-                for remark in _possible_nulls(records, self.options):
-                    self.note(remark)
+                for remark in _possible_nulls(records, self._options):
+                    self._note(remark)
             yield part
 
-    def _rows(
-        self, part: Records, note: Note, nested: Collection[str] = ()
-    ) -> tuple[list[tuple[int, bytes]], list[dict[str, Value]], list[BadRow]]:
-        """Return the line and text of each good record, its properties, and the bad records.
-
-        The ``nested`` members are not flattened.
-        """
-        lines: list[tuple[int, bytes]] = []
-        rows: list[dict[str, Value]] = []
-        bad: list[BadRow] = []
-        for line, raw, tree in parsed(part):
+    def _flatten(self, records: Iterable[Record], note: Note, nested: Collection[str] = ()) -> _Objects:
+        """Flatten each record, apart from its ``nested`` members."""
+        objects = _Objects([], [], [])
+        for line, raw, tree in records:
             try:
                 if isinstance(tree, BadRecord):
                     raise tree
@@ -130,12 +198,12 @@ class JsonTable:
                 if not _NESTED.isdisjoint(map(type, tree.values())):
                     kept = dict.fromkeys(nested) if nested else None
                     tree = flat_object(tree, note, kept)
-                row = properties_of(self.options.cleaned_members(tree))
-                rows.append(row if kept is None else kept | row)
-                lines.append((line, raw))
+                row = properties_of(self._options.cleaned_members(tree))
+                objects.rows.append(row if kept is None else kept | row)
+                objects.lines.append((line, raw))
             except (BadRecord, MemoraDBError, RecursionError) as error:
-                bad.append(rejected(self.file, line, raw, error))
-        return lines, rows, bad
+                objects.bad.append(rejected(self.file, line, raw, error))
+        return objects
 
 
 def _keys(column: Column) -> Keys:
@@ -158,7 +226,7 @@ def _possible_nulls(records: list[dict[str, Any]], options: ValueOptions) -> Ite
         guess.see(str(value) for value in values if type(value) in (str, int, float))
         if text := guess.possible_null:
             # ``conversion`` names the option for a usual marker.
-            ending = " among numbers or dates" if text in NULL_MARKERS else f"; {SEE_NULL}"
+            ending = " among numbers or dates" if text in NULL_MARKERS else f"; {see_null()}"
             yield f"`{name}` has the text {text[:40]!r}{ending}"
 
 
@@ -175,9 +243,11 @@ def _conversions(record: dict[str, Any], options: ValueOptions) -> list[str]:
         guess.see([value])
         if guess.has_ordered_dates:
             if not options.dates:
-                ways.append(f"for `{name}`, pass --dates day-first or --dates month-first")
+                ways.append(
+                    f"for `{name}`, pass {Use('dates', Word('day-first'))} or {Use('dates', Word('month-first'))}"
+                )
         elif guess.spelling:
-            ways.append(f"for `{name}`, pass --guess-types")
+            ways.append(f"for `{name}`, pass {Use('guess_types', True)}")
         elif "date" in (guess.type or ""):  # the types have the names of their functions
-            ways.append(f"for `{name}`, use {guess.type}({stored}) or pass --guess-types")
+            ways.append(f"for `{name}`, use {guess.type}({stored}) or pass {Use('guess_types', True)}")
     return ways

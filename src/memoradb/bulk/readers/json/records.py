@@ -10,7 +10,8 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.text_files import not_utf8
 from memoradb.core.values import Value
 
-from ...loading.bad_rows import BadRow
+from ...hints import Use
+from ...values.bad_row import BadRow
 from ...values.typed_json import from_json, loads
 from .files import Records
 
@@ -46,7 +47,7 @@ def parsed(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> It
         try:
             tree = loads(raw, allow_nan=True)
         except UnicodeDecodeError:
-            yield number, raw, BadRecord(f"the record is {not_utf8(raw)}; --encoding names another encoding")
+            yield number, raw, BadRecord(f"the record is {not_utf8(raw)}; {Use('encoding')} names another encoding")
             continue
         except ValueError as error:
             is_comment = raw.lstrip().startswith((b"#", b"//", b"/*", b"```"))

@@ -1,4 +1,4 @@
-"""Load columns into a database whose engine is in another process."""
+"""The ``Target`` of a single table in a database whose engine is in another process."""
 
 from __future__ import annotations
 
@@ -15,44 +15,43 @@ from memoradb.memql.syntax.print_expressions import print_name
 from ..values.columns import Columns
 from .endpoint_keys import Execute, NodeKey
 from .keys import KeyLookup
-from .single_table import BulkLoader
 
 STATEMENT_ROWS: Final = 2_000
 """Rows per statement, so that a request stays below a server's size limit even with vectors."""
 
 
-class StatementLoader(BulkLoader):
+class StatementTarget:
     """Loads columns with statements. Each part is still one transaction."""
 
     def __init__(self, execute: Execute, begin: Callable[[], Any]) -> None:
         self._execute, self._begin = execute, begin
-        self._has_created_nodes = False
+        self.has_created_nodes = False
 
-    def _settle(self) -> None:
+    def settle(self) -> None:
         pass
 
-    def _create_constraint(self, label: str, key: str) -> str | None:
+    def create_constraint(self, label: str, key: str) -> str | None:
         name = f"unique_{label}_{key}"
         rule = f"FOR (n:{print_name(label)}) REQUIRE n.{print_name(key)} IS UNIQUE"
         result = cast("Any", self._execute(f"CREATE CONSTRAINT {print_name(name)} IF NOT EXISTS {rule}", {}))
         return name if result.summary.counters.constraints_added else None
 
-    def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
+    def create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         node = "".join(f":{print_name(label)}" for label in labels)
         text = f"UNWIND $rows AS row CREATE (n{node} {_properties(columns, 0)}) RETURN id(n)"
         with self._begin() as transaction:
             results = [transaction.execute(text, {"rows": batch}) for batch in _batches([], columns, rows)]
-        self._has_created_nodes |= rows > 0
+        self.has_created_nodes |= rows > 0
         return np.array([id for result in results for (id,) in result], np.int64)
 
-    def _lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
+    def lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
         values = list({equivalence_key(value): value for column in wanted for value in column.values()}.values())
         found: list[Any] = []
         for start in range(0, len(values), STATEMENT_ROWS):
             found += key.find(self._execute, values[start : start + STATEMENT_ROWS])
         return KeyLookup(key, lift([value for value, _ in found]), np.array([id for _, id in found], np.int64))
 
-    def _create_relationships(
+    def create_relationships(
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
     ) -> None:
         text = (

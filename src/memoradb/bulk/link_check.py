@@ -8,32 +8,27 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from memoradb.core.errors import TooManyBadRows
 from memoradb.storage.engine import Engine
 
-from ..mapping.header import IGNORED, Header, Role
-from ..mapping.rows import NodeRows, RelationshipRows, Source
-from ..sources.tables import LinkedSource
-from .bad_rows import BadRows
-from .graph_import import GraphImport, Imported
-
-if TYPE_CHECKING:
-    from ..running import Run
+from .hints import Use
+from .import_options import Run
+from .loading.bad_rows import BadRows
+from .loading.graph_import import GraphImport, Imported
+from .mapping.rows import NodeRows, RelationshipRows, Source
+from .sources.tables import TableSource
 
 
-def check_links(engine: Engine, linked: LinkedSource, whole: Source, run: Run) -> None:
+def check_links(engine: Engine, linked: TableSource, whole: Source, run: Run) -> None:
     """Raise ``TooManyBadRows`` if the keys of a source show that it has more bad rows than are tolerated.
 
     ``whole`` is the source as it would be loaded. It is read only for a refusal, to count and report every bad row.
     """
-    if not linked.has_chosen_links or not any(header.relationships for header in linked.headers):
+    if not linked.has_chosen_links or not any(mapping.endpoints for mapping in linked.mappings):
         return
-    keys = linked.with_headers([_keys_only(header) for header in linked.headers if _is_needed(header)])
     try:
-        _dry_run(engine, keys, BadRows(None, run.bad_tolerance), run).run()
+        _dry_run(engine, linked.keys_only(), BadRows(None, run.bad_tolerance), run).run()
     except TooManyBadRows:
         job = _dry_run(engine, whole, BadRows(run.bad_rows, sys.maxsize, whole.files), run)
         counted = job.run()
@@ -41,18 +36,7 @@ def check_links(engine: Engine, linked: LinkedSource, whole: Source, run: Run) -
             raise _refusal(counted, run, linked.key_hints or job.misdirected_links()) from None
 
 
-def _is_needed(header: Header) -> bool:
-    if header.relationships or header.first_row_key is not None:
-        return True
-    return any(field.is_key or field.role is Role.ID for field in header.all_fields)
-
-
-def _keys_only(header: Header) -> Header:
-    fields = [IGNORED if field.role is Role.PROPERTY and not field.is_key else field for field in header.fields]
-    return replace(header, fields=fields)
-
-
-def _dry_run(engine: Engine, source: Source | LinkedSource, bad_rows: BadRows, run: Run) -> GraphImport:
+def _dry_run(engine: Engine, source: Source, bad_rows: BadRows, run: Run) -> GraphImport:
     return GraphImport(engine, _Unidentified(source), bad_rows=bad_rows, match=run.match, is_dry_run=True)
 
 
@@ -63,7 +47,7 @@ class _Unidentified:
     files: Sequence[str] = ()
     notes: Sequence[str] = ()
 
-    def __init__(self, source: Source | LinkedSource) -> None:
+    def __init__(self, source: Source) -> None:
         self._source = source
 
     def identity(self) -> list[object]:
@@ -80,7 +64,7 @@ def _refusal(counted: Imported, run: Run, causes: Sequence[str]) -> TooManyBadRo
     rows = "1 row is" if counted.bad_rows == 1 else f"{counted.bad_rows:,} rows are"
     lines = [f"Nothing was loaded, since {rows} bad and the tolerance is {run.bad_tolerance:,}:", *counted.reasons]
     way = (
-        f"To import the rest, add --bad-tolerance {counted.bad_rows}. "
+        f"To import the rest, add {Use('bad_tolerance', counted.bad_rows)}. "
         "If values that name no node are expected, add `skip_unknown = true` to their link in a saved plan."
     )
     # A wrong key is the better explanation, and a higher tolerance would only hide it.
