@@ -142,7 +142,7 @@ class Mapping:
             for place, wanted in self.selection.items()
             if wanted.form is not Form.VALUES or wanted.is_compared
         }
-        return replace(self, selection=needed)
+        return self if len(needed) == len(self.selection) else replace(self, selection=needed)
 
 
 @dataclass(eq=False, kw_only=True)

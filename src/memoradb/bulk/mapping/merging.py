@@ -6,7 +6,7 @@ not depend on the size of the properties. The second yields the first row of eac
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import defaultdict
 from dataclasses import dataclass
 
 import numpy as np
@@ -17,6 +17,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..values.ids import IdMap, Keys, id_text, shown
+from .header import Header
 from .mappings import NodeMapping
 from .rows import NodeRows, RelationshipRows
 
@@ -72,11 +73,11 @@ class MergedNodes:
         """By property, the nodes whose first row lacks it, in ascending runs, with the values of later rows."""
         self._numbering = _Numbering()
         self._hashes: dict[str, IntArray] = {}
-        self._parts: defaultdict[NodeMapping, deque[_Part]] = defaultdict(deque)
+        self._parts: defaultdict[Header, list[_Part]] = defaultdict(list)
 
     def examine(self, mapping: NodeMapping, rows: NodeRows) -> None:
         """Take the next part of the first reading."""
-        self._parts[mapping].append(self._examine(rows, self._numbering, self._hashes))
+        self._parts[mapping.header].append(self._examine(rows, self._numbering, self._hashes))
 
     def end_first_reading(self) -> None:
         """Free what the second reading does not need."""
@@ -112,10 +113,10 @@ class MergedNodes:
             conflicts[name] = given[known.take(owners) != found]
         return _Part(rows.count, first_node, first_rows, conflicts, np.flatnonzero(has_values & (nodes < 0)))
 
-    def new_nodes(self, mapping: NodeMapping, rows: NodeRows) -> NodeRows:
-        """Return the nodes that the next part of the second reading adds. Rows that disagree with others are bad."""
-        parts = self._parts[mapping]
-        if not parts or (part := parts.popleft()).count != rows.count:
+    def new_nodes(self, mapping: NodeMapping, number: int, rows: NodeRows) -> NodeRows:
+        """Return the nodes that a part adds when it is read again. Rows that disagree with others are bad."""
+        parts = self._parts[mapping.header]
+        if number >= len(parts) or (part := parts[number]).count != rows.count:
             raise ArgumentError(f"{mapping.header.where} has changed while it was read.")
         nodes = rows.take(part.first_rows)
         nodes.bad = [*rows.bad, *(rows.describe(row, reason) for row, reason in _reasons(rows, part).items())]

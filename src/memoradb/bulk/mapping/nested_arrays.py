@@ -9,13 +9,15 @@ from __future__ import annotations
 import ast
 import warnings
 from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from itertools import accumulate, chain, repeat
-from operator import is_
+from itertools import accumulate, chain, compress, repeat
+from operator import is_, is_not, methodcaller
 from types import NoneType
 from typing import Any, Final
 
+import msgspec
 import numpy as np
 
 from memoradb.core.columns import Column, IntArray
@@ -27,6 +29,7 @@ from ..values.typed_json import dumps, loads
 
 MEMBERS_MAX: Final = 1_000
 """The most members of an array that an entry may store. Each takes a cell in every row."""
+_STARTS_ARRAY: Final = methodcaller("startswith", "[")
 
 type _Members = Callable[[str, list[Any]], dict[str, list[Any]]]
 """Turns a name and the items of an array into a column for each member."""
@@ -96,22 +99,37 @@ def _prefixes(path: str) -> Iterator[str]:
 
 
 def _items(name: str, cells: list[Any], members_of: _Members) -> Items:
+    types = set(map(type, cells))
+    if types == {str}:
+        with suppress(ValueError, RecursionError):  # some are no plain JSON, so each gets a closer look
+            cells = list(map(msgspec.json.decode, cells)) if all(map(_STARTS_ARRAY, cells)) else cells
+            types = set(map(type, cells))
+    arrays, wrong = (cells, {}) if types == {list} else _arrays(name, cells)
+    values = list(chain.from_iterable(arrays))
+    rows = np.repeat(np.arange(len(arrays)), np.fromiter(map(len, arrays), np.int64, len(arrays)))
+    if NoneType in set(map(type, values)):
+        is_given = list(map(is_not, values, repeat(None)))
+        values = list(compress(values, is_given))
+        rows = rows.compress(is_given)
+    return Items(rows, members_of(name, values), wrong)
+
+
+def _arrays(name: str, cells: list[Any]) -> tuple[list[list[Any]], dict[int, str]]:
+    """Return the items of each cell, and why some have none."""
     wrong: dict[int, str] = {}
     arrays: list[list[Any]] = []
     for row, cell in enumerate(cells):
         if type(cell) is str:
             cell = _parsed(cell) if cell.strip() else None
         if type(cell) is list:
-            arrays.append(cell if None not in cell else [item for item in cell if item is not None])
+            arrays.append(cell)
         elif type(cell) is dict:  # converters from XML write an array of one object like this
             arrays.append([cell])
         else:
             arrays.append([])
             if cell is not None:
                 wrong[row] = f"`{name}` is no array; for a text with separators, use `split` and not `each`"
-    lengths = np.fromiter(map(len, arrays), np.int64, len(arrays))
-    members = members_of(name, list(chain.from_iterable(arrays)))
-    return Items(np.repeat(np.arange(len(arrays)), lengths), members, wrong)
+    return arrays, wrong
 
 
 def _parsed(text: str) -> Any:

@@ -20,6 +20,7 @@ import numpy as np
 
 from memoradb.core.array_sets import difference_of
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.errors import ArgumentError
 
 from ..values.bad_row import BadRow, Describe, described
 from ..values.choices import Choice
@@ -188,6 +189,10 @@ class Expectation(NamedTuple):
     """Whether a batch should have more rows than usual."""
     find_no_header: Callable[[Sequence[str]], NoHeader | None] | None = None
     """Judges the first lines of a text. Without it, the first row is the header."""
+
+
+class NoSuchTable(ArgumentError):
+    """A name that is no path, and so does not say where it was given, names no table."""
 
 
 class Reader(ABC):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from functools import partial
@@ -15,15 +16,16 @@ from ..hints import Use, Word, no_effect
 from ..mapping.binding import Tables, bind
 from ..mapping.endpoint_nodes import endpoint_nodes, new_labels
 from ..mapping.header import Group, Header, Role, headers_of
-from ..mapping.mapper import map_tables, runs_of
+from ..mapping.mapper import runs_of
 from ..mapping.mappings import Mapping, NodeMapping, RelationshipMapping
 from ..mapping.merging import DistinctLinks, MergedNodes
+from ..mapping.part_cache import PartCache
 from ..mapping.plan import Entry, Plan, Relationships, TableEntry, names_in
 from ..mapping.rows import NodeRows, RelationshipRows
 from ..planning.headerless import find_edge_list
 from ..planning.links import Links, unclear_ends
 from ..planning.planner import Planning
-from ..readers.table import Expectation, Reader, Table
+from ..readers.table import Expectation, NoSuchTable, Reader, Table
 from ..values.column_types import ARRAY_DELIMITER
 from ..values.ids import ANY_SPACE, IdMap
 from .identity import Opened, identity_of, json_tables
@@ -80,10 +82,8 @@ def _group_of(entry: TableEntry) -> Group:
 def _open_entry(reader: Reader, entry: TableEntry, group: Group, links: Links) -> list[Table]:
     try:
         return _open_tables(reader, group, links)
-    except ArgumentError as error:
-        if links.settings.database is None:
-            raise
-        raise ArgumentError(f"{entry.at}: {error.message}", hint=error.hint) from None  # no file tells the place
+    except NoSuchTable as error:
+        raise ArgumentError(f"{entry.at}: {error.message}", hint=error.hint) from None
 
 
 def _open_tables(reader: Reader, group: Group, links: Links) -> list[Table]:
@@ -116,6 +116,9 @@ class TableSource:
         self.files = reader.files_behind([file for group, _ in opened for file in group.files])
         self.bytes = sum(mapping.table.size for mapping in self.mappings)
         self._value_properties = plan.value_properties(reader.options.id_property or "id")
+        self._cache = PartCache(self.mappings)
+        self._merged: dict[tuple[NodeMapping, ...], MergedNodes] = {}
+        """The first readings so far. ``keys_only`` shares them, so a load may use those of its check."""
         self._note_unused_options()
 
     def _note_unused_options(self) -> None:
@@ -192,32 +195,36 @@ class TableSource:
 
     def _node_parts(self) -> Iterator[NodeRows]:
         mappings = self._node_mappings()
-        merged: dict[str, MergedNodes] = {}
+        parts_done = Counter[NodeMapping]()
         for run in runs_of(mappings):
-            # The first reading of a space covers all its tables, and comes just before the first one is loaded.
-            spaces = {mapping.header.id_space for mapping in run if mapping.merges} - merged.keys()
-            merged |= _read_for_merging([m for m in mappings if m.merges and m.header.id_space in spaces])
-            for mapping, rows in map_tables(run):
-                yield merged[mapping.header.id_space].new_nodes(mapping, rows) if mapping.merges else rows
+            merged = self._merge(run, mappings)
+            for mapping, rows in self._cache.map_tables(run):
+                yield merged[mapping].new_nodes(mapping, parts_done[mapping], rows) if mapping.merges else rows
+                parts_done[mapping] += 1
         note = self.reader.note
         yield from endpoint_nodes(self._relationship_mappings(), self._value_properties, self._stores_integers(), note)
+
+    def _merge(self, run: list[NodeMapping], mappings: list[NodeMapping]) -> dict[NodeMapping, MergedNodes]:
+        """Return the first reading for each merging mapping of a run. It covers all tables of an id space."""
+        spaces: dict[NodeMapping, tuple[NodeMapping, ...]] = {}
+        for mapping in (mapping for mapping in run if mapping.merges):
+            space = mapping.header.id_space
+            spaces[mapping] = tuple(other for other in mappings if other.merges and other.header.id_space == space)
+        unread = {tables: MergedNodes() for tables in spaces.values() if tables not in self._merged}
+        readings = {mapping: nodes for tables, nodes in unread.items() for mapping in tables}
+        for mapping, rows in self._cache.map_tables([mapping for mapping in mappings if mapping in readings]):
+            readings[mapping].examine(mapping, rows)
+        for nodes in unread.values():
+            nodes.end_first_reading()
+        self._merged |= unread
+        return {mapping: self._merged[tables] for mapping, tables in spaces.items()}
 
     def relationships(self) -> Iterator[RelationshipRows]:
         distinct: dict[Entry, DistinctLinks] = {}
         for run in runs_of(self._relationship_mappings()):
             distinct = {m.entry: distinct.get(m.entry) or DistinctLinks() for m in run}  # frees those that are done
-            for mapping, rows in map_tables(run):
+            for mapping, rows in self._cache.map_tables(run):
                 yield distinct[mapping.entry].new_links(rows) if mapping.merges else rows
-
-
-def _read_for_merging(mappings: Sequence[NodeMapping]) -> dict[str, MergedNodes]:
-    """Read some tables for the first time, and return what was found for each id space."""
-    merged = {mapping.header.id_space: MergedNodes() for mapping in mappings}
-    for mapping, rows in map_tables(mappings):
-        merged[mapping.header.id_space].examine(mapping, rows)
-    for nodes in merged.values():
-        nodes.end_first_reading()
-    return merged
 
 
 def _splits_cells(header: Header) -> bool:

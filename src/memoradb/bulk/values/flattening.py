@@ -6,8 +6,9 @@ such as a list of objects, becomes its JSON text.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from itertools import islice
+from collections.abc import Callable, Container, Iterator
+from itertools import islice, repeat
+from types import NoneType
 from typing import Any
 
 from memoradb.core.columns import Column, ListColumn, lift
@@ -20,40 +21,50 @@ from .typed_json import dumps, from_json, to_json
 Note = Callable[[str], None]
 
 
-def flat_object(tree: dict[str, Any], note: Note, kept: dict[str, Any] | None = None) -> dict[str, Any]:
+def flat_object(tree: dict[str, Any], note: Note, nested: Container[str] = (), kept: Any = None) -> dict[str, Any]:
     """Flatten parsed JSON. Raise ``ArgumentError`` if two members get the same key.
 
-    A member whose key is in ``kept`` is not flattened. If no property can hold it, it is moved there instead.
+    A member whose key is in ``nested`` is not flattened. If no property can hold it, it is moved to the dict ``kept``.
 
     >>> flat_object({"a": {"b": 1, "c": [{"d": 2}]}}, lambda text: None)
     {'a.b': 1, 'a.c': '[{"d":2}]'}
     """
     flat: dict[str, Any] = {}
     for key, item in tree.items():
-        members = {key: item}
-        if kept and key in kept and type(item) in (dict, list):
-            if not _is_value(item):
+        kind = type(item)
+        if (kind is dict or kind is list) and not _is_value(item):
+            if key in nested:
                 kept[key] = item
                 continue
-        elif type(item) is dict and not _is_value(item):
-            note(_dotted(key.partition(".")[0]))
-            members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note, kept)
-        elif type(item) is list and not _is_value(item):
+            if kind is dict:
+                note(_dotted(key.partition(".")[0]))
+                members = flat_object({f"{key}.{name}": inner for name, inner in item.items()}, note, nested, kept)
+                if twice := flat.keys() & members.keys():
+                    raise _flattened_twice(min(twice))
+                flat |= members
+                continue
             note(stored_as_text(key))
-            members = {key: dumps(item).decode()}
-        if twice := flat.keys() & members.keys():
-            raise ArgumentError(f"two members are flattened to `{min(twice)}`")
-        flat |= members
+            item = dumps(item).decode()
+        if key in flat:
+            raise _flattened_twice(key)
+        flat[key] = item
     return flat
 
 
+def _flattened_twice(key: str) -> ArgumentError:
+    return ArgumentError(f"two members are flattened to `{key}`")
+
+
 def _is_value(item: Any) -> bool:
+    """Return whether a property can hold a JSON object or array."""
+    # An array of plain objects is common, and an error for each would be slow.
+    first = item[0] if type(item) is list and item else item
+    if type(first) is dict and "crs" not in first and not ("$type" in first and "_value" in first):
+        return False
     if type(item) is dict and "crs" not in item:
-        return "$type" in item and "_value" in item
-    if type(item) is list and item and type(item[0]) is dict and not _is_value(item[0]):
-        return False  # an array of plain objects is common, and an error for each is slow
+        return True
     try:
-        check_storable(from_json(item) if type(item) is dict or dict in map(type, item[:1]) else item)
+        check_storable(from_json(item) if type(first) is dict else item)
     except MemoraDBError:
         return False
     return True
@@ -118,15 +129,19 @@ def _trees(array: Any, name: str) -> list[Any]:
     types, kind = pyarrow.types, array.type
     if types.is_struct(kind):
         members = {field.name: _trees(inner, name) for field, inner in zip(kind, array.flatten(), strict=True)}
-        present = enumerate(array.is_valid().to_pylist())
-        return [{key: trees[row] for key, trees in members.items()} if valid else None for row, valid in present]
+        cells = zip(*members.values(), strict=True) if members else repeat((), len(array))
+        objects = map(dict, map(zip, repeat(members), cells))
+        return [
+            tree if is_valid else None for tree, is_valid in zip(objects, array.is_valid().to_pylist(), strict=True)
+        ]
     if types.is_map(kind):
         rows = _trees(array.cast(pyarrow.list_(kind.field(0))), name)
         return [None if row is None else {str(key): value for key, value in map(dict.values, row)} for row in rows]
     if hasattr(array, "value_lengths"):
         items = iter(_trees(array.flatten(), name))
         return [None if count is None else list(islice(items, count)) for count in array.value_lengths().to_pylist()]
-    return list(map(to_json, column_of(array, name).values()))
+    values = column_of(array, name).values()
+    return values if set(map(type, values)) <= {str, int, bool, NoneType} else list(map(to_json, values))
 
 
 def flat_lists(name: str, lists: list[Any], note: Note) -> list[Any]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from typing import Any, Final
 
 from memoradb.core.codec import digest
@@ -17,7 +17,7 @@ from memoradb.storage.arrow import column_of, decoded
 from ...files.blocks import open_file
 from ...files.file_groups import paths_of
 from ...values.annotations import is_annotated
-from ...values.bad_row import BadRow
+from ...values.bad_row import BadRow, Describe
 from ...values.choices import choice_of, names_in_cell
 from ...values.column_types import why_unparsable
 from ...values.flattening import flat_arrays, flat_lists, stored_as_text, text_columns
@@ -31,7 +31,7 @@ from . import tables
 from .ipc import ArrowParts
 from .parquet import MAGIC, ParquetParts
 from .partitions import with_partitions
-from .tables import Chained, Derived, TableParts
+from .tables import Chained, Derived, TableParts, empty_batch
 
 PANDAS_INDEX: Final = "__index_level_0__"
 
@@ -62,8 +62,8 @@ class ArrowReader(Reader):
     def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
         group = _Group(files[0] if isinstance(files[0], str) else "the table", self.options)
         self._groups.append(group)
-        flat = [Derived(table, group.flatten) for table in self._open_files(files, group.note_on_first)]
-        return [ArrowTable(table, flat[0].where, group, expectation) for table in flat]
+        opened = self._open_files(files, group.note_on_first)
+        return [ArrowTable(table, opened[0].where, group, expectation) for table in opened]
 
     def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
         return with_partitions([table_at(file) for file in files], note)
@@ -90,9 +90,10 @@ class _Group:
         self.note(f"{self._first}: {text}")
 
     def flatten(self, batch: Any) -> Iterator[tuple[str, Any]]:
+        """Yield the name and the array of each flat column."""
         for name, array in zip(batch.schema.names, batch.columns, strict=True):
             if name == PANDAS_INDEX and array.type == "int64":
-                self.note_on_first(f"`{name}`, the row number of pandas, is left out")
+                self.note(f"{self._first}: `{name}`, the row number of pandas, is left out")
             elif is_annotated([name]):  # an annotated column means what its name says
                 yield name, _cleaned(array, self.options)
             else:
@@ -107,7 +108,11 @@ class ArrowTable(SharingTable):
     has_annotations = True
 
     def __init__(self, parts: TableParts, where: str, group: _Group, expectation: Expectation) -> None:
-        self._parts = parts
+        self._nested = parts
+        self._parts = parts = Derived(parts, group.flatten)
+        empty = empty_batch(self._nested.schema)
+        self._origins = [number for number in range(empty.num_columns) for _ in group.flatten(empty.select([number]))]
+        """For each flat column, the position of the column that it comes from."""
         self._group = group
         self._batch_rows = tables.RELATIONSHIP_PART_ROWS if expectation.has_small_rows else tables.PART_ROWS
         self.note = group.note
@@ -137,25 +142,33 @@ class ArrowTable(SharingTable):
         return hashes
 
     def read_together(self, selections: Sequence[Selection], scan: Scan = WHOLE) -> Iterator[tuple[int, Batch]]:
-        parts = self._parts
+        parts = self._nested
+        origins = sorted({self._origins[place] for selection in selections for place in selection})
         rows_done = bytes_done = 0
         for arrays in parts.batches(PREVIEW_ROWS if scan.is_preview else self._batch_rows):
             is_last = rows_done + arrays.num_rows >= parts.rows
             size = parts.bytes - bytes_done if is_last else parts.bytes * arrays.num_rows // max(1, parts.rows)
+            flat = dict(self._group.flatten(arrays.select(origins)))
+            describe = self._describer(arrays, rows_done)
             for number, selection in enumerate(selections):
-                yield number, self._batch(arrays, selection, rows_done, size)
+                yield number, self._fill(Batch(arrays.num_rows, describe, size), flat, selection)
             rows_done += arrays.num_rows
             bytes_done += size
 
-    def _batch(self, arrays: Any, selection: Selection, rows_before: int, size: int) -> Batch:
+    def _describer(self, arrays: Any, rows_before: int) -> Describe:
+        """A bad row shows all its cells, which are flattened only then."""
+        flat = cache(lambda: list(self._group.flatten(arrays)))
+
         def describe(row: int, reason: str) -> BadRow:
-            cells = (f"{name}: {_shown(arrays.column(i), row)}" for i, name in enumerate(arrays.schema.names))
+            cells = (f"{name}: {_shown(array, row)}" for name, array in flat())
             return BadRow(self.at, rows_before + row + 1, reason, f"{{{', '.join(cells)}}}")
 
-        batch = Batch(arrays.num_rows, describe, size)
+        return describe
+
+    def _fill(self, batch: Batch, flat: dict[str, Any], selection: Selection) -> Batch:
         wrong: dict[int, str] = {}
         for place, wanted in selection.items():
-            array = arrays.column(place)
+            array = flat[self.columns[place]]
             is_json = self.columns[place] in self._group.json_columns
             if wanted.form is Form.NAMES:
                 batch.names[place] = choice_of([names_in_cell(cell, wanted.separator) for cell in array.to_pylist()])

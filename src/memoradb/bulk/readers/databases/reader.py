@@ -12,7 +12,6 @@ from msgspec import msgpack
 
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, ListColumn
-from memoradb.core.errors import ArgumentError
 from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 
@@ -26,7 +25,7 @@ from ...values.columns import named
 from ...values.ids import Keys
 from ...values.options import ValueOptions
 from ...values.text_values import Parser, text_of
-from ..table import WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, Table
+from ..table import WHOLE, Batch, Expectation, Form, NoSuchTable, Reader, Scan, Selection, Table
 from .snapshot import Fetch, Snapshot, TableSchema
 from .values import column_of, joined, nested_column_of
 
@@ -87,7 +86,7 @@ class DatabaseReader(Reader):
         known = [*self.snapshot.tables, *self.snapshot.derived]
         for name in files:
             if name not in known:
-                raise ArgumentError(f"the database has no table `{name}`.", hint=did_you_mean(name, known, "tables"))
+                raise NoSuchTable(f"the database has no table `{name}`.", hint=did_you_mean(name, known, "tables"))
             if name not in self._tables:
                 schema = self.snapshot.describe(name)
                 self._tables[name] = DatabaseTable(self, schema, self.snapshot.count(name))
@@ -103,7 +102,12 @@ class DatabaseReader(Reader):
 
     @property
     def notes(self) -> list[str]:
-        return [*super().notes, *(note for table in self._tables.values() for note in table.notes_on_mixed_kinds())]
+        notes = super().notes
+        for table in self._tables.values():
+            for kinds, columns in table.mixed_columns().items():
+                verb = "mixes" if len(columns) == 1 else "mix"
+                notes.append(f"{table.where}: {named(columns)} {verb} {kinds}; each value keeps its type")
+        return notes
 
     def checksum(self) -> str:
         return self._checksum.hex()
@@ -129,15 +133,13 @@ class DatabaseTable(Table):
         self.columns = schema.columns
         self.size = count  # a database does not tell the bytes of its rows
 
-    def notes_on_mixed_kinds(self) -> Iterator[str]:
-        """Name the columns in which the rows so far have values of several kinds."""
+    def mixed_columns(self) -> dict[str, list[str]]:
+        """Return the columns in which the rows so far have values of several kinds, by those kinds."""
         by_kinds: dict[str, list[str]] = {}
         for column, kinds in self._kinds.items():
             if len(kinds) > 1:
                 by_kinds.setdefault(" and ".join(sorted(kinds)), []).append(column)
-        for kinds, columns in by_kinds.items():
-            verb = "mixes" if len(columns) == 1 else "mix"
-            yield f"{self.where}: {named(columns)} {verb} {kinds}; each value keeps its type"
+        return by_kinds
 
     def read(self, selection: Selection, scan: Scan = WHOLE) -> Iterator[Batch]:
         names = self._fetched_columns(selection, scan)

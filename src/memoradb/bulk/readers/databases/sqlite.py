@@ -31,7 +31,7 @@ _ENCODED: Final[dict[str, Encoded]] = {
 _WITH_SCALE: Final = re.compile(r"(?i)(?:decimal|numeric)\s*\(\s*\d+\s*,\s*[1-9]\d*\s*\)")
 _HINTS: Final = {
     sqlite3.SQLITE_BUSY: "Another program is writing to it. Close that program, or import a backup of the file.",
-    sqlite3.SQLITE_NOTADB: "It is encrypted, or no SQLite file. Import a decrypted copy, or give its --format.",
+    sqlite3.SQLITE_NOTADB: "It is encrypted, or no SQLite file. Import a decrypted copy, or name its format.",
     sqlite3.SQLITE_CORRUPT: "The file is damaged. The command .recover of the sqlite3 shell may save its rows.",
     sqlite3.SQLITE_READONLY: "SQLite must first write its journal, which an import does not allow. Open a copy of the "
     "folder once with sqlite3, and import the file there.",

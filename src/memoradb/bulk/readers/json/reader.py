@@ -194,12 +194,11 @@ class JsonTable(SharingTable):
             try:
                 if isinstance(tree, BadRecord):
                     raise tree
-                kept = None
+                kept: dict[str, Value] = {}
                 if not _NESTED.isdisjoint(map(type, tree.values())):
-                    kept = dict.fromkeys(nested) if nested else None
-                    tree = flat_object(tree, note, kept)
+                    tree = flat_object(tree, note, nested, kept)
                 row = properties_of(self._options.cleaned_members(tree))
-                objects.rows.append(row if kept is None else kept | row)
+                objects.rows.append(kept | row if kept else row)
                 objects.lines.append((line, raw))
             except (BadRecord, MemoraDBError, RecursionError) as error:
                 objects.bad.append(rejected(self.file, line, raw, error))
