@@ -13,6 +13,7 @@ import pytest
 
 import memoradb as package
 from memoradb import bulk
+from memoradb.bulk.hints import Use
 from memoradb.cli import transfer
 from tests.cli.command import memoradb
 
@@ -260,12 +261,10 @@ def test_every_option_that_a_message_names_is_followed_above(tmp_path, monkeypat
         for spelling in (*option.opts, *option.secondary_opts)
     }
     named = set()
-    for path in Path(bulk.__file__).parent.glob("*.py"):
+    for path in Path(bulk.__file__).parent.rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text("utf-8"))):
-            if isinstance(node, ast.Constant) and isinstance(node.value, str):
-                named.update(re.findall(r"--[a-z-]+", node.value))
-            elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("option") and node.args:
-                named.add(f"--{getattr(node.args[0], 'value', '')}")
+            if isinstance(node, ast.Call) and ast.unparse(node.func) == "Use":
+                named.add(str(Use(getattr(node.args[0], "value", ""))))
     followed = set()
     for number, hint in enumerate(HINTS.values()):
         (tmp_path / str(number)).mkdir()

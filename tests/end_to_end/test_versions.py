@@ -18,15 +18,15 @@ OF_THE_INTERPRETER = (
     "tests/memql/test_depth.py",
     "tests/core/test_garbage.py",
     "tests/core/test_huge_text.py",
-    "tests/bulk/test_jsonl.py",
+    "tests/bulk/sources/test_jsonl.py",
     "tests/memory/operations/test_recall.py",
     "tests/server/http/test_manners.py",
 )
 OF_THE_LIBRARIES = (
     *OF_THE_INTERPRETER,
     "tests/test_result.py",
-    "tests/bulk/test_csv.py",
-    "tests/bulk/test_tables.py",
+    "tests/bulk/readers/test_csv.py",
+    "tests/bulk/readers/test_tables.py",
     "tests/cli/test_editor.py",
     "tests/cli/test_main.py",
     "tests/cli/test_memory_import.py",

@@ -77,3 +77,13 @@ def test_a_client_of_a_server_may_not_call(tmp_path):
             while piece := connection.recv(1 << 16):
                 call.receive(piece)
     assert not list(tmp_path.iterdir())
+
+
+def test_the_holder_writes_hints_for_the_interface_of_the_caller(held, tmp_path):
+    (tmp_path / "t.csv").write_text("a:int\nx\ny\n")
+    program = "import memoradb; memoradb.open('db').import_csv(nodes='t.csv', bad_tolerance=1)"
+    environment = {**os.environ, "PYTHONPATH": str(Path(package.__file__).parents[1])}
+    said = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, capture_output=True).stderr
+    assert b"`bad_tolerance`" in said and b"--bad" not in said
+    refused = memoradb("import", "--data", held.path, tmp_path / "t.csv", "--bad-tolerance", "1")
+    assert "--bad-tolerance" in str(refused.exception)

@@ -224,7 +224,7 @@ def test_kill_9_at_any_moment_loses_and_doubles_no_row(tmp_path):
         ":START_ID,:END_ID,:TYPE,w:int\n" + "".join(f"n{i},n{i * 7 % count},R,{i}\n" for i in range(count))
     )
     data = tmp_path / "db"
-    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2] / "src")}
+    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[3] / "src")}
     arguments = [sys.executable, "-c", LOADER, *map(str, (nodes, edges, data, bad))]
     for lines in (3, 1, 20, 40, 11, None):
         loader = subprocess.Popen(arguments, stdout=subprocess.PIPE, text=True, env=environment)

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import csv
-import json
 import random
 from collections import Counter
 from itertools import count
-from pathlib import Path
 
 import pytest
 
@@ -19,6 +16,7 @@ from memoradb.bulk.mapping import plan_file
 from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ArgumentError, DiskFull, TooManyBadRows
 from tests.bulk.graph_content import content
+from tests.bulk.saved_tables import write_plan
 
 pandas = pytest.importorskip("pandas")
 pyarrow = pytest.importorskip("pyarrow")
@@ -39,27 +37,6 @@ def small_parts(monkeypatch):
     monkeypatch.setattr(blocks, "BLOCK_BYTES", 700)
     monkeypatch.setattr(tables, "PART_ROWS", 17)
     monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 23)
-
-
-def write_plan(form, text, **named_rows):
-    """Save tables and a plan, in which ``@name`` stands for a table's file. CSV gets arrays as JSON text."""
-    from pyarrow import parquet
-
-    for name, rows in named_rows.items():
-        path = Path(f"{name}.{form}")
-        if form == "jsonl":
-            path.write_text("".join(json.dumps(row) + "\n" for row in rows))
-        elif form == "parquet":
-            parquet.write_table(pyarrow.Table.from_pylist(rows), path)
-        else:
-            with path.open("w", newline="") as file:
-                writer = csv.writer(file)
-                writer.writerow(rows[0])
-                for row in rows:
-                    writer.writerow(json.dumps(cell) if isinstance(cell, list) else cell for cell in row.values())
-        text = text.replace(f"@{name}", f'files = "{path}"')
-    Path("plan.toml").write_text(f'format = "{form}"\n{text}')
-    return "plan.toml"
 
 
 def found(db, statement):

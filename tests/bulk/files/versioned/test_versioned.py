@@ -24,7 +24,7 @@ from memoradb.bulk.open_tables.describe import describe_tables
 from memoradb.bulk.open_tables.places import place_at
 from memoradb.bulk.open_tables.sources import files_of
 from memoradb.bulk.planning.links import Links
-from tests.bulk.versioned.written import Delta, Iceberg, people, rows_in, rows_of, with_history
+from tests.bulk.files.versioned.written import Delta, Iceberg, people, rows_in, rows_of, with_history
 
 each_format = pytest.mark.parametrize("writer", [Delta, Iceberg])
 

@@ -19,7 +19,7 @@ import memoradb
 from memoradb.bulk.readers.databases import reader as source
 from memoradb.cli.transfer import import_command
 from memoradb.core.errors import ArgumentError, MemoraDBError
-from tests.bulk.databases import school
+from tests.bulk.readers.databases import school
 from tests.ports import free_port
 from tests.waiting import eventually
 

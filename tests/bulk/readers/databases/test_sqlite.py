@@ -13,7 +13,7 @@ from memoradb.bulk.readers.databases import reader as source
 from memoradb.bulk.readers.databases import sqlite
 from memoradb.cli.transfer import import_command
 from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
-from tests.bulk.databases import school
+from tests.bulk.readers.databases import school
 
 ORDERS = """
 CREATE TABLE customer (id integer PRIMARY KEY, name text);

@@ -1,0 +1,85 @@
+"""The plans that the last release saved still load, and its unfinished imports go on at their row or are refused."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.bulk.files import blocks
+from memoradb.bulk.readers.arrow import tables
+from memoradb.core.errors import ConfigurationError
+from tests.bulk.graph_content import content
+from tests.bulk.saved_tables import SAVERS, save, write_plan
+from tests.released.running import LAST_RELEASE, release_environment
+
+PEOPLE = [{"id": i, "name": f"P{i}", "city_id": i % 5, "boss_id": i // 2} for i in range(60)]
+CITIES = [{"id": i, "name": f"C{i}"} for i in range(5)]
+NODES = 'nodes = [{label = "City", @cities, key = "id"}, {label = "Person", @people, key = "id"}]\n'
+LIVES = '{type = "IN", from = "Person", column = "city_id", to = "City"}'
+REPORTS = '{type = "UNDER", from = "Person", column = "boss_id", to = "Person"}'
+INTERRUPTED = """
+import memoradb
+from memoradb.bulk import blocks, graph_import, tables
+blocks.BLOCK_BYTES, tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS = 300, 17, 17
+commit = graph_import.GraphImport._commit
+for stop in range(1, 100, 2):
+    commits = iter(range(stop))
+    def failing(*arguments):
+        if next(commits, None) is None:
+            raise OSError
+        commit(*arguments)
+    graph_import.GraphImport._commit = failing
+    with memoradb.open(f"store{stop}", durability="relaxed") as db:
+        try:
+            db.import_plan("plan.toml")
+            break
+        except OSError:
+            print(f"store{stop}")
+"""
+
+
+@pytest.fixture(autouse=True)
+def _in_scratch(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def released(*arguments):
+    line = [sys.executable, *arguments]
+    return subprocess.run(line, env=release_environment(LAST_RELEASE), check=True, text=True, stdout=-1).stdout
+
+
+def graph_of_plan():
+    with memoradb.open(None) as db:
+        db.import_plan("plan.toml")
+        return content(db)
+
+
+@pytest.mark.parametrize("form", ["csv", "jsonl", "parquet"])
+def test_a_saved_plan_gives_the_graph_that_the_release_made(form):
+    files = save(form, "people", PEOPLE), save(form, "cities", CITIES)
+    released("-m", "memoradb", "import", *files, "--data", "old", "--guess-links", "--save-plan", "plan.toml")
+    released("-m", "memoradb", "import", "plan.toml", "--data", "old")
+    assert "city_id" in Path("plan.toml").read_text()
+    with memoradb.open("old") as db:
+        assert graph_of_plan() == content(db)
+
+
+@pytest.mark.parametrize("form", SAVERS)
+@pytest.mark.parametrize("links", [LIVES, f"{LIVES}, {REPORTS}"], ids=["one link", "two links"])
+def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
+    monkeypatch.setattr(blocks, "BLOCK_BYTES", 300)
+    monkeypatch.setattr(tables, "PART_ROWS", 17)
+    monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 17)
+    write_plan(form, f"{NODES}foreign_keys = [{links}]", people=PEOPLE, cities=CITIES)
+    expected, stores = graph_of_plan(), released("-c", INTERRUPTED).split()
+    assert stores
+    for store in stores:
+        with memoradb.open(store, durability="relaxed") as db:
+            before = content(db)
+            try:
+                db.import_plan("plan.toml", resume=True)
+                assert content(db) == expected
+            except ConfigurationError as error:
+                assert REPORTS in links and "earlier release" in error.message and content(db) == before
