@@ -76,6 +76,8 @@ class CsvFile:
         self.dialect: Dialect = _dialect(text, options, lines[0])
         header = next(records(text, self.dialect), None)
         raw = header.text if header else ""
+        self._seen: set[tuple[int, int]] = set()
+        """The first line and the size of each block that an earlier reading has examined."""
         self._trims: bool = _is_padded(_encoded(raw), self.dialect) if options.trim is None else options.trim
         text = decoded(_deleted(_encoded(text), self._padding().pattern, self.dialect))
         sample = list(islice(records(text, self.dialect, self._skipped + 1), _SAMPLE_ROWS))
@@ -178,7 +180,9 @@ class CsvFile:
                     if len(data) < size:
                         self.note(rule.note)
                         starts = _line_starts(data)
-            if self.options.trim is None and not self._trims and _is_padded(data, dialect):
+            is_new = (block.line, len(data)) not in self._seen
+            self._seen.add((block.line, len(data)))
+            if is_new and self.options.trim is None and not self._trims and _is_padded(data, dialect):
                 self.note(f"some values begin or end with spaces, which texts keep; {Use('trim', True)} removes them")
             last = data[-_SAMPLE_BYTES:].rstrip().rpartition(b"\n")[2] or last
             block = replace(block, data=data, line=block.line + above)

@@ -126,6 +126,8 @@ class CsvTable(SharingTable):
 
     def __init__(self, file: CsvFile, first: CsvFile, note: Callable[[str], None]) -> None:
         self.file = file
+        self._regular: dict[tuple[int, int], bool] = {}
+        """By its first line and its size, whether a block is regular. A table is read several times."""
         self.note = note
         self.where = first.path
         self.at = file.header_at
@@ -163,11 +165,13 @@ class CsvTable(SharingTable):
 
     def _is_regular(self, block: Block) -> bool:
         """Return whether a block follows RFC 4180, and note fields that span lines."""
-        if is_plain(block.data, replace(self.file.dialect, multiline=False)):
-            return True
-        if is_regular := is_plain(block.data, self.file.dialect):
-            _note_multiline(self.file)
-        return is_regular
+        key = block.line, len(block.data)
+        if key not in self._regular:
+            self._regular[key] = is_plain(block.data, replace(self.file.dialect, multiline=False))
+            if not self._regular[key] and is_plain(block.data, self.file.dialect):
+                self._regular[key] = True
+                _note_multiline(self.file)
+        return self._regular[key]
 
 
 class _BlockParser:
