@@ -64,14 +64,14 @@ def write_plan(form: str, text: str, **named_rows: list[dict]) -> str:
     return "plan.toml"
 
 
-def open_table(form: str, rows: list[dict], resources: ExitStack) -> tuple[Reader, Table]:
+def open_table(form: str, rows: list[dict], resources: ExitStack, **settings) -> tuple[Reader, Table]:
     """Save some rows, and open them."""
     name = save(form, "things", rows)
     if form == "database":
         snapshot = resources.enter_context(closing(open_snapshot(DATABASE)))
-        reader = DatabaseReader(snapshot, DATABASE, Settings().options())
+        reader = DatabaseReader(snapshot, DATABASE, Settings(**settings).options())
     else:
-        reader = reader_for(form, Settings(form).options())
+        reader = reader_for(form, Settings(form, **settings).options())
     return reader, reader.open([name], Expectation())[0]
 
 

@@ -11,7 +11,7 @@ from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ConfigurationError
 from tests.bulk.graph_content import content
-from tests.bulk.saved_tables import SAVERS, save, write_plan
+from tests.bulk.saved_tables import save, write_plan
 from tests.released.running import LAST_RELEASE, release_environment
 
 PEOPLE = [{"id": i, "name": f"P{i}", "city_id": i % 5, "boss_id": i // 2} for i in range(60)]
@@ -66,7 +66,7 @@ def test_a_saved_plan_gives_the_graph_that_the_release_made(form):
         assert graph_of_plan() == content(db)
 
 
-@pytest.mark.parametrize("form", SAVERS)
+@pytest.mark.parametrize("form", ["csv", "jsonl", "parquet", "database"])
 @pytest.mark.parametrize("links", [LIVES, f"{LIVES}, {REPORTS}"], ids=["one link", "two links"])
 def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
     monkeypatch.setattr(blocks, "BLOCK_BYTES", 300)

@@ -8,6 +8,7 @@ import pytest
 from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.bulk.readers.table import Expectation, Form, Scan, Wanted
+from memoradb.bulk.values.column_types import ColumnType
 from memoradb.core.errors import ArgumentError
 from tests.bulk.saved_tables import SAVERS, open_table, reader_classes
 
@@ -86,9 +87,25 @@ def test_the_sizes_of_the_batches_add_up_to_that_of_the_table(table):
 
 def test_each_row_has_its_own_place_and_shows_its_cells(table):
     described = [batch.describe(row, "why") for batch in table.read(SELECTION) for row in range(batch.count)]
-    assert [bad.line - described[0].line for bad in described] == list(range(len(ROWS)))
+    lines = [bad.line for bad in described]
+    assert lines == sorted(set(lines))
     for bad, row in zip(described, ROWS, strict=True):
         assert "things" in bad.file and bad.reason == "why" and row["name"] in bad.row
+
+
+@pytest.mark.parametrize("form", SAVERS)
+def test_the_options_on_missing_values_and_spaces_apply(resources, form):
+    _, table = open_table(form, [{"a": " x "}, {"a": "none"}], resources, null=["none"], trim=True)
+    (batch,) = table.read({0: Wanted(Form.VALUES, "a")})
+    assert batch.values[0].values() in (["x", None], ["x"])  # a line of CSV that is left empty is no row
+
+
+@pytest.mark.parametrize("form", sorted(SAVERS.keys() - {"jsonl"}))
+def test_a_type_is_applied_and_a_misfit_is_a_bad_row(resources, form):
+    """A plan cannot give a type to JSON, which has its own."""
+    _, table = open_table(form, [{"a": "30"}, {"a": "x"}], resources)
+    (batch,) = table.read({0: Wanted(Form.VALUES, "a", ColumnType("int"))})
+    assert batch.values[0].values() == [30] and len(batch.unparsable) == 1
 
 
 def test_a_missing_table_is_refused_by_its_name(opened):

@@ -60,4 +60,6 @@ def compare(old_folder: str, new_folder: str) -> None:
 
 
 if __name__ == "__main__":
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
     {"record": record, "compare": compare}[sys.argv[1]](*sys.argv[2:])

@@ -9,6 +9,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from msgspec import to_builtins
+
 from memoradb.core.errors import ArgumentError
 
 from ..hints import did_you_mean
@@ -72,7 +74,7 @@ class _Binder:
         for entry in plan.nodes:
             if entry.files:
                 continue
-            if entry.columns is not None or entry.each is not None or not isinstance(entry.key, str | int | None):
+            if to_builtins(entry).keys() - {"label", "key", "at"} or not isinstance(entry.key, str | int | None):
                 problem = "a label without files has one property, for the value that refers to it."
                 raise misfit(entry, problem, "To take its key and `columns` from a table, name that in `files`.")
             self._new_labels.append(entry.label)

@@ -3,6 +3,8 @@
 A reader knows nothing of graphs. ``tests/bulk/readers/test_contract.py`` checks these rules for each of ``READERS``:
 
 - A batch has the selected columns and no others, each in the form that was asked for.
+- A column with a ``Wanted.type`` is parsed as that type, and a value that does not fit makes its row bad.
+- The options ``nulls`` and ``trim`` are applied first, as ``ValueOptions.cleaned`` does it.
 - Reading a table again with the same selection gives the same batches. Resuming and merging rely on that.
 - Every row is either in a batch or among its bad rows, once. ``describe`` gives a row's file and line.
 - The sizes of a table's batches add up to the table's size.
