@@ -178,3 +178,14 @@ def test_a_waiting_memory_is_corrected_and_the_review_keeps_its_place(db, window
     expect(question).to_contain_text("The shop opens early")
     page.keyboard.press("m")
     expect(page.get_by_role("status")).to_contain_text("Kept 2 new memories.")
+
+
+def test_a_correction_that_is_typed_at_once_after_a_decision_goes_to_the_next_case(db, window):
+    db.memory.set_policy(types=["decision"])
+    for text in ("Buy a boat", "Sell the car", "Paint the house"):
+        db.memory.store(text, type="decision")
+    page = window("review")
+    expect(page.get_by_role("navigation", name="Pages")).to_contain_text("3 waiting")
+    page.keyboard.type("ye any day")
+    expect(page.get_by_role("textbox").first).to_have_value(re.compile(r"(boat|car|house) any day$"))
+    assert len(db.memory.review().cases) == 2

@@ -76,9 +76,15 @@ export async function write<Result>(work: () => Promise<Result>, onfailure = say
   }
 }
 
+const waiting: (() => void)[] = [];
+
+/** Resolves when no change is under way, and the page shows the outcome of the last. */
+export const whenIdle = () => new Promise<void>((resolve) => (changes.isBusy ? waiting.push(resolve) : resolve()));
+
 function release(control: unknown): void {
   busyControls.delete(control);
   changes.isBusy = busyControls.size > 0;
+  if (!changes.isBusy) waiting.splice(0).forEach((resolve) => resolve());
 }
 
 type Row = { transaction?: number; note?: string };

@@ -15,9 +15,9 @@ export const renewControl = () => (control = {});
 
 function onclick(event: MouseEvent): void {
   const { detail: clicks, target } = event;
-  const clicked = (target as Element).closest?.('button, input') ?? target;
-  if (clicks > 1 && clicked instanceof HTMLButtonElement && clicked !== control) {
-    // The first click has put another button under the pointer.
+  const clicked = (target as Element).closest?.('a, button, input') ?? target;
+  if (clicks > 1 && (clicked as Element).matches?.('a, button') && clicked !== control) {
+    // The first click has put another button or link under the pointer.
     event.preventDefault();
     return event.stopPropagation();
   }

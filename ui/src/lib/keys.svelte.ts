@@ -1,5 +1,7 @@
 // Single keys. They are silent while the user types, and the help lists those that are active.
 
+import { tick } from 'svelte';
+
 /** Actions by `KeyboardEvent.key`, letters in lower case. "j ArrowDown" means either key, and "g+m" one after the other. */
 export type Bindings = Record<string, [label: string, action: () => unknown]>;
 
@@ -16,11 +18,24 @@ export function keys(title: string, read: () => Bindings): void {
 }
 
 let muting = 0;
+let typedMeanwhile = '';
 
-/** Ignore keys until a field is ready, so that text which is typed for it does not run as commands. */
+/** Keep what is typed until a field is ready, and then give it to that field. It must not run as commands. */
 export async function muteKeysUntil(ready: Promise<unknown>): Promise<void> {
   muting++;
-  await ready.finally(() => muting--);
+  await ready.then(tick).finally(() => {
+    if (--muting) return;
+    if (typedMeanwhile && document.activeElement instanceof HTMLTextAreaElement) {
+      document.execCommand('insertText', false, typedMeanwhile);
+    }
+    typedMeanwhile = '';
+  });
+}
+
+/** Run what a key means now, if it means anything. */
+export function press(key: string): unknown {
+  const bindings = activeKeys().flatMap((group) => group.bindings);
+  return bindings.find(([names]) => names.split(' ').includes(key))?.[1][1]();
 }
 
 export function activeKeys() {
@@ -38,7 +53,11 @@ function isTaken(event: KeyboardEvent): boolean {
 }
 
 addEventListener('keydown', (event) => {
-  if (muting || isTaken(event)) return;
+  if (isTaken(event)) return;
+  if (muting) {
+    if (event.key.length === 1) typedMeanwhile += event.key;
+    return event.preventDefault();
+  }
   const name = prefix + (event.key.length === 1 ? event.key.toLowerCase() : event.key);
   const bindings = activeKeys().flatMap((group) => group.bindings);
   prefix = bindings.some(([names]) => names.startsWith(`${name}+`)) ? `${name}+` : '';

@@ -1,8 +1,9 @@
 <!-- @component One case, with a key for each answer. -->
 <script lang="ts">
+  import { tick } from 'svelte';
   import { call } from '../../lib/api';
-  import { isIgnoredGesture, say } from '../../lib/changes.svelte';
-  import { keys, muteKeysUntil, type Bindings } from '../../lib/keys.svelte';
+  import { changes, isIgnoredGesture, say, whenIdle } from '../../lib/changes.svelte';
+  import { keys, muteKeysUntil, press, type Bindings } from '../../lib/keys.svelte';
   import { revive } from '../memories/actions';
   import { beginDraft, drafts } from '../memories/drafts.svelte';
   import { askToErase } from '../memories/erasing.svelte';
@@ -61,7 +62,14 @@
 
   const answerTo = (key: string) => Object.entries(answers).find(([names]) => names.startsWith(key))![1];
 
-  const edit = async () => beginDraft(await call('inspect', { id: first.id }));
+  /** Just after a decision, the key is meant for the case that is about to replace this one. */
+  async function edit() {
+    if (changes.isBusy)
+      await whenIdle()
+        .then(tick)
+        .then(() => press('e'));
+    else beginDraft(await call('inspect', { id: first.id }));
+  }
 </script>
 
 {#snippet buttons(names: string)}
