@@ -37,7 +37,7 @@ def test_a_file_for_another_tool_gets_the_way_out(file, arguments, way):
 
 @pytest.mark.parametrize("name", ["kuzu-csv", "ladybug"])
 def test_an_export_of_kuzu_needs_no_options(name):
-    shutil.unpack_archive(Path(__file__).parents[1] / "bulk" / "kuzu_exports.zip")
+    shutil.unpack_archive(Path(__file__).parents[1] / "bulk" / "sources" / "kuzu_exports.zip")
     assert "Imported 4 nodes and 3 relationships" in memoradb("import", "--data", "d", name).output
 
 

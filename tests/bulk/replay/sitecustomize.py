@@ -5,14 +5,15 @@ import json
 import os
 import re
 import sys
-import threading
 from hashlib import sha256
 from importlib.machinery import PathFinder
+from types import SimpleNamespace
 
 NODES_MAX = 50_000
 """Of a larger graph, only the counts are recorded."""
 _TEMPORARY = re.compile(r"/tmp/[^\s'\"`,;:]*?(?=/[^/\s'\"`,;:]*(?:[\s'\"`,;:]|$))|(?<=127\.0\.0\.1:)\d+")
-_running = threading.local()
+_running = SimpleNamespace()
+"""Not for each thread, since a command runs its method in another."""
 
 
 def graph_of(database):
