@@ -16,10 +16,9 @@ from typing import Any, Final, cast
 from msgspec import Struct, structs
 
 from memoradb.core import limits
-from memoradb.core.errors import LimitError, QueryWarning, TypeMismatch
+from memoradb.core.errors import LimitError, TypeMismatch
 from memoradb.core.extras import import_extra
 from memoradb.core.pieces import paced
-from memoradb.core.warning import warn_caller
 
 _CONTAINERS: Final = (dict, list, tuple, deque, set, frozenset)
 _CONVERSIONS: Final = {
@@ -105,7 +104,7 @@ def simplified(value: Any, where: str) -> Any:
     if "uuid.UUID" in bases:
         return str(value)
     if "decimal.Decimal" in bases:
-        if not _fits_float(value):
+        if not fits_float(value):
             problem = f"is the Decimal {value!s:.80}, which a float would round"
             raise _refusal(where, problem, "str(value) to keep its digits, or float(value)")
         return float(value)
@@ -142,7 +141,7 @@ def _check_length(collection: Sized, where: str) -> None:
         raise LimitError(message, limit="LIST_LENGTH_MAX", value=limits.LIST_LENGTH_MAX)
 
 
-def _fits_float(decimal: Any) -> bool:
+def fits_float(decimal: Any) -> bool:
     """Return whether the nearest float prints as the same number, as it does for up to 15 digits."""
     if not decimal.is_finite():
         return not decimal.is_snan()
@@ -152,7 +151,7 @@ def _fits_float(decimal: Any) -> bool:
 def frame_rows(value: Any, where: str) -> list[Any] | None:
     """Return a data frame as a list of maps and a column, index or array as a list, or None for any other value.
 
-    As in an import, decimals become floats, and a pandas index becomes a column unless it only numbers the rows.
+    As in an import, a pandas index becomes a column unless it only numbers the rows.
     """
     libraries = {kind.__module__.partition(".")[0] for kind in type(value).__mro__}
     if "pandas" in libraries and hasattr(value, "isna"):
@@ -188,9 +187,4 @@ def _pandas_items(column: Any) -> list[Any]:
 
 def cell_value(value: Any) -> Any:
     """Convert an item of a frame whose type MemQL lacks."""
-    name = type(value).__name__
-    if name != "Decimal":
-        return str(value) if name in ("UUID", "Period") else value
-    if not _fits_float(value):  # releases have rounded these, so it is no error
-        warn_caller("A decimal in a data frame was rounded to a float. Strings would keep its digits.", QueryWarning)
-    return float(value)
+    return str(value) if type(value).__name__ in ("UUID", "Period") else value

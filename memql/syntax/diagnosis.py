@@ -95,6 +95,7 @@ _FOREIGN: Final = {
         ("BEGIN", "COMMIT", "ROLLBACK"),
         "Transactions are no statements: in Python write `with db.transaction():`, and in the shell :begin.",
     ),
+    "COPY": "To load a file, run memoradb import, or use LOAD CSV FROM 'file:///people.csv' AS row.",
     "START": "START is gone from Cypher: MATCH with a condition finds the first nodes.",
 }
 
@@ -223,6 +224,14 @@ def _unsupported(tokens: Sequence[Token], place: int) -> str | None:
     kinds = [other.type for other in tokens]
     if token.type == "STRING" and place and _is_string_prefix(tokens[place - 1], token):
         return "Strings are not interpolated. Join the parts with +, as in 'Hello ' + name."
+    words = [other.value.upper() for other in tokens[: place + 2]]
+    if words[:3] in (["CREATE", "NODE", "TABLE"], ["CREATE", "REL", "TABLE"]):
+        return (
+            "Labels and types need no table. For a primary key, write "
+            "CREATE CONSTRAINT FOR (n:Person) REQUIRE n.id IS NODE KEY."
+        )
+    if place and kinds[place - 1] == "STAR" and "SHORTEST" in words[place:]:
+        return "SHORTEST stands before the pattern: MATCH p = SHORTEST 1 (a)-[:KNOWS]->{1,3}(b), or ALL SHORTEST."
     opening = _opening(tokens, place)
     if opening is None:
         return _TWO_STATEMENTS if _combines_commands(tokens, place) else None

@@ -13,7 +13,7 @@ DEFAULTS = {field.name: field.default for field in fields(ImportOptions)}
 
 @pytest.mark.parametrize(
     ("method", "lacking"),
-    [("import_csv", set()), ("import_tables", {"encoding"}), ("import_jsonl", {"array_delimiter"})],
+    [("import_csv", set()), ("import_tables", set()), ("import_jsonl", {"array_delimiter"})],
 )
 def test_each_import_of_tables_takes_the_shared_options_with_their_defaults(method, lacking):
     parameters = signature(getattr(Imports, method)).parameters

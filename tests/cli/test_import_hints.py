@@ -162,8 +162,8 @@ HINTS = {
     ),
     "guessed types": Hint({"t.csv": "a\n1\n"}, r"(--no-guess-types) keeps", [{"a": "1"}]),
     "a missing number": Hint(
-        {"t.csv": "a,b\n1,x\nn/a,y\n"},
-        r"because of ('n/a');.* see (--null)",
+        {"t.csv": "a,b\n1,x\nnone,y\n"},
+        r"because of ('none');.* see (--null)",
         [{"a": 1, "b": "x"}, {"b": "y"}],
         filled=[("^(.*) (.*)", r"\2 \1")],
     ),

@@ -337,10 +337,10 @@ def test_what_cannot_be_obeyed_of_neo4j_s_command_names_our_option(word, way):
 
 
 def test_json_suggests_null_for_a_text_among_numbers():
-    Path("t.json").write_text('[{"age": 31, "name": "Ana"}, {"age": "NULL", "name": "NULL"}]')
+    Path("t.json").write_text('[{"age": 31, "name": "Ana"}, {"age": "none", "name": "none"}]')
     said, _ = imported("t.json")
-    assert said.count("--null") == 1 and "`age` has the text 'NULL'" in said
-    said, rows = imported("t.json", "--null", "NULL")
+    assert said.count("--null") == 1 and "`age` has the text 'none'" in said
+    said, rows = imported("t.json", "--null", "none")
     assert "--null" not in said and rows[-1] == {}
 
 

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from werkzeug.datastructures import MultiDict
 from werkzeug.local import LocalProxy
 
-from memoradb import LimitError, ParameterMissing, QueryWarning, TypeMismatch
+from memoradb import LimitError, ParameterMissing, TypeMismatch
 from memoradb.memql.parameters import check_given, normalise
 
 ID = uuid.UUID(int=7)
@@ -118,10 +118,9 @@ def test_a_decimal_keeps_its_digits_or_is_refused(decimal):
             normalise(decimal)
 
 
-def test_a_frame_still_rounds_its_decimals_but_says_so():
-    with pytest.warns(QueryWarning, match="rounded"):
-        rows = normalise(pandas.DataFrame({"price": [Decimal("0.12345678901234567891")]}))
-    assert rows == [{"price": 0.12345678901234568}]
+def test_a_frame_with_a_decimal_that_would_be_rounded_is_refused():
+    with pytest.raises(TypeMismatch, match="would round"):
+        normalise(pandas.DataFrame({"price": [Decimal("0.12345678901234567891")]}))
 
 
 def test_a_web_form_is_a_map():

@@ -114,7 +114,7 @@ def test_tables_that_people_have_give_their_current_rows(engine, tmp_path, monke
         with memoradb.tables("versioned", engine) as versioned:
             assert rows_in(versioned) == rows_of(table)
     check_rows_without_both_ends(int, engine)
-    prices = [Decimal("19.99"), Decimal("0.123456789012345678")]
+    prices = [Decimal("19.99"), Decimal("0.123456789012345680")]
     for number, (key, price) in enumerate(zip((pa.int8(), pa.int64()), prices, strict=True)):
         columns = {"id": pa.array([number << 40], key), "price": pa.array([price], pa.decimal128(38, 18))}
         columns["seen"] = pa.array([0], pa.timestamp("us", "Etc/UTC"))

@@ -188,8 +188,11 @@ class Imports:
         """
         self._check_import()
         from .readers.arrow.ipc import ArrowParts
+        from .readers.arrow.tables import with_exact_decimals
+        from .values.decimals import warn_of_text
 
-        return self._import_table(ArrowParts(table), label, key, type, source, target, progress)
+        (exact,) = with_exact_decimals([ArrowParts(table)], warn_of_text)
+        return self._import_table(exact, label, key, type, source, target, progress)
 
     def _import_table(
         self,
@@ -386,6 +389,7 @@ class Imports:
         dry_run: bool = False,
         save_plan: PathLike | None = None,
         array_delimiter: str = ";",
+        encoding: str | None = None,
         guess_types: bool | None = None,
         trim: bool | None = None,
         null: Texts = (),
@@ -403,6 +407,7 @@ class Imports:
 
         A data frame can take the place of a file, and ``directory`` may be an export of Kuzu or Ladybug. It may also
         be a SQLite file or the URL of a database, whose tables come in with the keys that it declares.
+        ``encoding`` is that of the texts in a SQLite file which are not UTF-8.
 
         An untyped column such as ``name`` follows its Arrow type. Strings in a typed column such as ``born:date`` are
         parsed as in CSV. Other strings stay strings unless ``guess_types``, ``dates`` or ``vectors`` says otherwise.

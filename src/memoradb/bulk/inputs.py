@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 from .files.addresses import address_of, database_among, not_alone, shown
 from .files.file_groups import FileGroups, file_groups, paths_of
 from .files.table_sets import groups_in
+from .files.urls import is_url
 from .files.workbooks import split_workbook
 from .hints import Use, no_effect
 from .import_options import ImportOptions, texts
@@ -82,6 +83,8 @@ def table_input(
             raise not_alone(address)
         notes += given.notes_without_links("a database declares its keys; to change them, save a plan and edit it")
         return _database_input(address, Plan(Settings.of("csv", options, given.match), given.index), opening)
+    if given.encoding:
+        notes.append(no_effect(Use("encoding"), "Parquet and Arrow are always UTF-8"))
     links = given.links(Settings.of("parquet", options, given.match))
     if _is_kuzu(directory, nodes, relationships):
         return _kuzu_input(directory, given, notes)
@@ -134,8 +137,9 @@ def _database_input(address: str, plan: Plan, opening: Opening) -> Input:
     plan.settings.database = shown(address)
     options: ValueOptions = plan.settings.options()
     if isinstance(options, CsvOptions):
-        opening.notes.extend(options.notes_without_text("a database is no CSV text"))
-    snapshot = opening.resources.enter_context(closing(open_snapshot(address)))
+        unused = options if is_url(address) else replace(options, encoding=None)
+        opening.notes.extend(unused.notes_without_text("a database is no CSV text"))
+    snapshot = opening.resources.enter_context(closing(open_snapshot(address, options.encoding)))
     if not plan.tables:
         add_declared(plan, snapshot, opening.notes.append)
     return Input.of_tables(source_of_plan(DatabaseReader(snapshot, address, options), plan))
@@ -155,7 +159,8 @@ def _kuzu_input(directory: Any, given: ImportOptions, notes: list[str]) -> Input
     if given.array_delimiter != ARRAY_DELIMITER:
         notes.append(no_effect(Use("array_delimiter"), _KUZU))
     options = given.values()
-    return Input(kuzu_source(os.fspath(directory), replace(options, array_delimiter=ARRAY_DELIMITER)), options)
+    source, keys = kuzu_source(os.fspath(directory), replace(options, array_delimiter=ARRAY_DELIMITER))
+    return Input(source, options, unique_keys=keys)
 
 
 def _groups(nodes: FileGroups, relationships: FileGroups, *, frames: bool = False) -> list[Group]:

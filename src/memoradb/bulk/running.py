@@ -17,6 +17,7 @@ from .hints import Use
 from .import_options import Run
 from .link_check import check_links
 from .loading.bad_rows import BadRows
+from .loading.engine_target import EngineTarget
 from .loading.graph_import import GraphImport, Imported
 from .mapping import plan_report
 from .mapping.conversion import Converted
@@ -38,6 +39,8 @@ class Input(NamedTuple):
     """The part of the source that a plan describes."""
     has_graphs: bool = True
     """Whether some files hold a graph, which no plan describes."""
+    unique_keys: Sequence[tuple[str, str]] = ()
+    """The label and property of each key that gets a constraint."""
 
     @staticmethod
     def of_tables(source: TableSource) -> Input:
@@ -69,6 +72,8 @@ def run_import(engine: Engine, input: Input, run: Run) -> Imported:
     )
     if linked is not None and not (run.is_dry or job.is_resumed):
         check_links(engine, linked, converted, run)
+    for label, key in () if run.is_dry else input.unique_keys:
+        EngineTarget(engine).create_constraint(label, key)
     done = job.run()
     notes = [*run.notes, *done.notes]
     if linked is not None:

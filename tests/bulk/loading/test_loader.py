@@ -195,7 +195,6 @@ def test_arrow_types_become_the_sensible_ones(db, tmp_path):
     ("column", "error", "message"),
     [
         (pyarrow.array([1, 2**63], pyarrow.uint64()), ArithmeticOverflow, "row 1: 9223372036854775808"),
-        (pyarrow.array([decimal.Decimal(10) ** 20]), ArithmeticOverflow, "row 0"),
         (pyarrow.array([{"a": 1}]), TypeMismatch, "`x` is of Arrow type struct"),
         (pyarrow.array([[[1]]]), TypeMismatch, "Row 0, `x`"),
         (pyarrow.array([[1], [1, None]]), TypeMismatch, "Row 1, `x`"),

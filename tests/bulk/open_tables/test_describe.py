@@ -295,7 +295,7 @@ def write_widened() -> None:
             "id": pa.array([number, (100, 1 << 40, 1 << 31)[number]], integer),
             "score": pa.array([0.1, None], real),
             "price": pa.array([Decimal("19.99"), Decimal("-0.07")], decimal),
-            "long": [Decimal("0.12345678901234567890"), None],
+            "long": [Decimal("0.12345678901234566000"), None],
             "seen": pa.array([1_000, None], zoned),
         }
         write(f"people/{number}.parquet", people)

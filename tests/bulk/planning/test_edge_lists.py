@@ -84,8 +84,10 @@ def test_shared_values_alone_make_no_edge_list(load, text):
     ],
 )
 def test_an_ambiguous_table_names_the_option_that_settles_it(text):
-    report = memoradb("import", saved(text), "--data", "first").output
-    assert "and 0 relationships" in report
+    first = memoradb("import", saved(text), "--data", "first")
+    is_doubtful = text.startswith("1,")
+    assert "not like a header" in first.exception.message if is_doubtful else "and 0 relationships" in first.output
+    report = first.exception.hint if is_doubtful else first.output
     (advice,) = (line.partition(", add ")[2] for line in report.splitlines() if ", add " in line)
     report = memoradb("import", "knows.csv", "--data", "second", *shlex.split(advice)).output
     assert "3 nodes and 2 relationships" in report

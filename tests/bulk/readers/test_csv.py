@@ -254,7 +254,7 @@ def test_a_value_that_is_not_of_its_type_is_said_with_line_and_column(db, tmp_pa
 
 
 def test_all_bad_rows_are_counted_and_written_to_a_file(db, tmp_path, reader):
-    nodes = write(tmp_path / "n.csv", ':ID,a:int\n1,1\n2,x\n3,3,3\n\n1,5\n4\n"5"x,\n6,6\n')
+    nodes = write(tmp_path / "n.csv", ':ID,a:int\n1,1\n2,x\n3,3,3\n\n1,5\n4,,,\n"5"x,\n6,6\n')
     edges = write(tmp_path / "r.csv", ":START_ID,:END_ID,:TYPE\n1,6,R\n1,2,R\n,6,R\n1,6,\n")
     report = tmp_path / "bad.csv"
     done = db.import_csv(nodes=nodes, relationships=edges, bad_rows=report, bad_tolerance=8)
@@ -264,7 +264,7 @@ def test_all_bad_rows_are_counted_and_written_to_a_file(db, tmp_path, reader):
         ("n.csv", 3, "column 2, `a`: 'x' is not an integer", "2,x"),
         ("n.csv", 4, "3 fields where the header has 2", "3,3,3"),
         ("n.csv", 6, "the id '1' is there already", "1,5"),
-        ("n.csv", 7, "1 fields where the header has 2", "4"),
+        ("n.csv", 7, "4 fields where the header has 2", "4,,,"),
         ("n.csv", 8, "text follows the closing quote of field 1", '"5"x,'),
         ("r.csv", 3, "there is no node '2' for the end", "1,2,R"),
         ("r.csv", 4, "the start is missing", ",6,R"),

@@ -43,7 +43,7 @@ def load(db, content, **options):
         (CLEAN + ",,\r\n  \n,,", "empty rows"),
         (CLEAN.replace("\n2", '\n\ufeff"id","prénom","age"\n2'), "repeat the header"),
         (CLEAN.replace("\n", ",,\n"), "column 4 has no name"),
-        (",id,prénom,age\n0,1,Zoë,34\n1,2,René,\n", "row numbers"),
+        (",id,prénom,age\n0,1,Zoë,34\n1,2,René,\n", "counts the rows"),
         *((above + CLEAN, "header is line") for above in ("sep=,\n", "Staff,,\n,,\n", "# From HR\n", "Staff\n\n")),
     ],
 )
@@ -94,7 +94,7 @@ def test_quoted_text_is_never_tidied_and_lines_keep_their_numbers(db, reader):
     assert "span lines" in load(db, f'id, text\n,\n1, "{text}"\n2, NULL\n', null="NULL")
     assert properties(db) == [{"id": 1, "text": text.replace('""', '"')}, {"id": 2}]
     with pytest.raises(TooManyBadRows, match=r"n\.csv:5: "):
-        load(db, "# title\nid,text\n,\nid,text\n1\n")
+        load(db, "# title\nid,text\n,\nid,text\n1,2,3\n")
 
 
 def test_points_that_may_group_thousands_are_not_guessed(db):
@@ -113,7 +113,7 @@ def test_options_win_over_detection(db):
 def test_guessed_types_lose_nothing(db, reader, monkeypatch, block_bytes):
     monkeypatch.setattr(blocks, "BLOCK_BYTES", block_bytes)
     typed = [(1, -(10**17)), (1.5, 0.1 + 0.2), (True, False), (date.min, date.max), (datetime.min, datetime.max)]
-    texts = [("1", late) for late in ("007", "+46", "9" * 20, "n/a", "12E3", "0x1F", "1.0e999", "0." + "1" * 20)]
+    texts = [("1", late) for late in ("007", "+46", "9" * 20, "unknown", "12E3", "0x1F", "1.0e999", "0." + "1" * 20)]
     texts += [("9007199254740993", "0.5"), ("2023-02-28", "2023-02-29")]
     rows = list(zip(*typed, *texts, strict=True))
     names = [f"c{i}" for i in range(len(rows[0]))]
@@ -165,7 +165,7 @@ def test_asking_for_guesses_settles_points_and_still_reads_decimal_commas(db):
         (",", ["$5", "€6"], None, "mixes $ and €"),
         (",", ["1.234 €"], None, "stays text"),
         (",", ["0.5", "12%"], None, "stays text"),
-        (",", ["$5", "n/a"], None, "because of 'n/a'"),
+        (",", ["$5", "free"], None, "because of 'free'"),
         (",", ["30 Feb 2019"], None, "stays text"),
         (",", ["21-Mar-19"], None, "stays text"),
         (",", ["3/4/2025 2:30 PM"], None, 'dates="day-first" or dates="month-first"'),

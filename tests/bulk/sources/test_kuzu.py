@@ -1,11 +1,12 @@
 """What ``EXPORT DATABASE`` writes. The archive holds exports of a made-up graph by Kuzu 0.11.3 and Ladybug 0.22."""
 
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, ConstraintError, MemQLSyntaxError
 
 pytest.importorskip("pyarrow")
 
@@ -41,3 +42,30 @@ def test_an_incomplete_export_loads_nothing(db, exports, missing):
     with pytest.raises(ArgumentError, match=f"There is no file .*{missing}"):
         db.import_tables(exports / "kuzu-csv")
     assert db.execute("MATCH (n) RETURN count(*)").value() == 0
+
+
+def test_primary_keys_become_constraints(db, exports):
+    db.import_csv(exports / "kuzu-csv")
+    assert len(db.execute("SHOW CONSTRAINTS").rows) == 4
+    with pytest.raises(ConstraintError):
+        db.execute("MATCH (n:Person) CREATE (copy:Person) SET copy = properties(n)")
+
+
+@pytest.mark.parametrize(
+    ("statement", "advised"),
+    [
+        ("CREATE NODE TABLE P(id INT64, PRIMARY KEY(id))", r"CREATE CONSTRAINT [^.]*\.id IS NODE KEY"),
+        ("CREATE REL TABLE K(FROM P TO P)", r"CREATE CONSTRAINT [^.]*\.id IS NODE KEY"),
+        ("COPY P FROM 'a.csv'", None),
+        ("MATCH (a)-[:K* SHORTEST 1..3]->(b) RETURN b", r"MATCH p = .*\(b\)"),
+        ("MATCH (a)-[e* ALL SHORTEST]->(b) RETURN b", r"MATCH p = .*\(b\)"),
+    ],
+)
+def test_a_statement_of_kuzu_gets_a_hint_that_runs(db, statement, advised):
+    with pytest.raises(MemQLSyntaxError) as raised:
+        db.execute(statement)
+    if advised is None:
+        assert "memoradb import" in raised.value.hint
+    else:
+        found = re.search(advised, raised.value.hint)[0]
+        db.execute(found + " RETURN p" * found.startswith("MATCH"))

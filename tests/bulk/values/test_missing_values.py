@@ -10,9 +10,14 @@ from memoradb.core.errors import ArgumentError, QueryWarning
 
 
 @pytest.mark.parametrize("marker", ["NA", "NULL", "?", "-"])
-def test_a_note_explains_numbers_that_stay_text_however_many_are_missing(db, tmp_path, marker):
+def test_a_usual_mark_among_numbers_is_missing_and_any_other_is_named(db, tmp_path, marker):
     (tmp_path / "t.csv").write_text("age\n9\n10\n" + f"{marker}\n" * 3)
-    assert f"`age` stays text because of {marker!r}" in "".join(db.import_csv(tmp_path).notes)
+    notes = "".join(db.import_csv(tmp_path).notes)
+    if marker in ("?", "-"):
+        assert f"`age` stays text because of {marker!r}" in notes
+    else:
+        assert f"in `age`, {marker!r} is read as a missing value" in notes
+        assert db.execute("MATCH (n) RETURN count(*), max(n.age)").rows == [(5, 10)]
 
 
 @pytest.mark.parametrize("form", ["csv", "jsonl", "tables"])

@@ -191,7 +191,7 @@ class _Binder:
                 return None
             endpoint = replace(endpoint, split=side.split or "", skips_unknown=entry.skip_unknown)
             if side.nodes is not None:
-                endpoint = self._refer(entry, endpoint, side)
+                endpoint = self._refer(entry, header, endpoint, side)
             (place,) = endpoint.places
             header.fields[place] = replace(header.fields[place], space=endpoint.space)
             return endpoint
@@ -214,7 +214,7 @@ class _Binder:
             split = self._settings.array_delimiter
         name = " + ".join(header.fields[place].name or header.columns[place] for place in places)
         endpoint = Endpoint(name=name, space="", places=places, split=split, skips_unknown=entry.skip_unknown)
-        return self._refer(entry, endpoint, side)
+        return self._refer(entry, header, endpoint, side)
 
     # --- foreign keys
 
@@ -287,7 +287,7 @@ class _Binder:
 
         return [nodes for nodes in self._nodes if label in names_of(nodes.header)]
 
-    def _refer(self, entry: Entry, endpoint: Endpoint, side: _Side) -> Endpoint:
+    def _refer(self, entry: Entry, header: Header, endpoint: Endpoint, side: _Side) -> Endpoint:
         """Let an endpoint refer to some nodes, by their key or by other columns."""
         label = side.nodes or ""
         tables = [nodes for nodes in self._nodes if nodes.header.id_space == label]
@@ -311,6 +311,13 @@ class _Binder:
         if others := key_widths - {width}:
             problem = f"this link names `{label}` by {width} of its columns, but their key has {min(others)}."
             raise misfit(entry, problem, "List a column for each of the key's, in the same order.")
+        if tables and label != ANY_SPACE and not endpoint.split:
+            target = tables[0]
+            key = _key_places(target) if side.key is None else find_places(entry, target, side.key)
+            if max(key) < len(target.table.columns):
+                endpoint = replace(
+                    endpoint, referred_places=header.table.referred_places(endpoint.places, target.table, key)
+                )
         return endpoint
 
     def _unknown_label(self, entry: Entry, label: str) -> ArgumentError:

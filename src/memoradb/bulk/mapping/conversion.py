@@ -15,10 +15,10 @@ from memoradb.core.vectors import Vector, as_floats
 
 from ..hints import Use, counted_rows, no_effect
 from ..readers.table import PREVIEW_ROWS
-from ..values.column_types import ColumnType, convert_column
+from ..values.column_types import convert_column
 from ..values.options import ValueOptions
 from ..values.text_values import Parser, dimensions_of, parse_vector
-from ..values.type_guesses import NULL_MARKERS, Guess, guessed_note
+from ..values.type_guesses import NULL_MARKERS, Guess, guessed_note, marks_note
 from .rows import NodeRows, RelationshipRows, Source, without
 
 _Table: TypeAlias = tuple[bool, tuple[str, ...]]
@@ -99,11 +99,13 @@ class Converted:
         for name, guess in guesses.items():
             if not (self._options.guess_types or guess.has_ordered_dates):
                 continue
-            type = guess.spelling.type if guess.spelling else guess.type or "string"
+            type = guess.column_type.name or "string"
             if type != "string":
                 types[name] = type
-                parser = ColumnType(type, spelling=guess.spelling).parser(self._options.array_delimiter)
+                parser = guess.column_type.parser(self._options.array_delimiter)
                 self._parsers.setdefault(table, {})[name] = parser
+                if guess.marks:
+                    remarks.append(marks_note(name, guess.marks))
             if remark := guess.remark(name, name in types):
                 remarks.append(f"`{name}` {remark}")
         for text in (guessed_note(types), *remarks) if types else remarks:

@@ -188,8 +188,8 @@ class _RelationshipMapper(_Mapper[RelationshipMapping]):
 
     def _elements(self, batch: Batch, bad: list[BadRow]) -> RelationshipRows:
         start, end = self._mapping.start, self._mapping.end
-        start_ids = _ids(batch, start.places, start.nulls) if isinstance(start, Endpoint) else _key_ids(batch, start)
-        starts, ends = (start.space, start_ids), (end.space, _ids(batch, end.places, end.nulls))
+        start_ids = _endpoint_ids(batch, start) if isinstance(start, Endpoint) else _key_ids(batch, start)
+        starts, ends = (start.space, start_ids), (end.space, _endpoint_ids(batch, end))
         rows = RelationshipRows(batch.count, self._types(batch), self._columns(batch), starts, ends, batch.describe)
         rows.bad = bad
         rows.skips_unknown = isinstance(start, Endpoint) and start.skips_unknown, end.skips_unknown
@@ -215,6 +215,10 @@ class _RelationshipMapper(_Mapper[RelationshipMapping]):
         if not missing or not (is_absent := np.all(missing, axis=0)).any():
             return rows
         return rows.take(np.flatnonzero(~is_absent))
+
+
+def _endpoint_ids(batch: Batch, endpoint: Endpoint) -> Keys:
+    return _ids(batch, endpoint.referred_places or endpoint.places, endpoint.nulls)
 
 
 def _key_ids(batch: Batch, key: NodeKey) -> Keys:

@@ -47,6 +47,8 @@ class Endpoint:
     """What messages call these columns."""
     space: str
     places: tuple[int, ...]
+    referred_places: tuple[int, ...] = ()
+    """If the source has its own comparison of keys, the columns in which it gives the ids that ``places`` mean."""
     split: str = ""
     """The separator between several ids in one text."""
     is_optional: bool = False
@@ -133,6 +135,8 @@ class Mapping:
             elif uses[place]:
                 separator = splits.get((place,), "") if uses[place] == 1 else ""  # another use needs the whole text
                 selection[place] = Wanted(Form.IDS, name, UNTYPED, separator)
+        for endpoint in self.endpoints:
+            selection |= dict.fromkeys(endpoint.referred_places, Wanted(Form.IDS, endpoint.name))
         self.selection = selection
 
     def without_properties(self) -> Self:

@@ -140,6 +140,8 @@ def _headers(
     for file, partition in zip(files, partitions, strict=True):
         table = Derived(with_constants(file, partition), kept)
         for column in (column for column in file.int96 if column not in ignored):
+            if file.table_file and file.table_file.is_instant(column):
+                continue
             note(
                 f"{first}: `{column}` is INT96, which has no zone. Compare it with localdatetime(), in UTC if Spark "
                 "wrote it. For datetimes, write it with spark.sql.parquet.outputTimestampType=TIMESTAMP_MICROS."

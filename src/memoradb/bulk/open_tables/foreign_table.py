@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -17,6 +18,7 @@ from ..mapping.header import Role
 from ..planning.drafts import Draft
 from ..readers.arrow.parquet import ParquetParts
 from ..readers.arrow.tables import TableParts, empty_batch
+from ..values.decimals import is_rounded
 from ..values.ids import ANY_SPACE
 from .foreign_columns import (
     checked_flags,
@@ -65,6 +67,7 @@ class ForeignTable:
             self._add_columns(header)
         roles = (Role.START_ID, Role.END_ID) if self.relationships else (Role.ID,)
         self.keys = [self._keys(role, is_one_space) for role in roles]
+        self._stored_names = self._find_stored_names()
         self.origins: dict[str, Origin] = {self._fingerprint(header.table): header.table for header in headers}
         self.checks: dict[str, FileCheck] = {}
         """The check of each of the ``origins``, once it is read."""
@@ -119,6 +122,20 @@ class ForeignTable:
             raise ArgumentError(f"{where}: the keys in `{name}` are of type {kind}.", hint=hint)
         return Keys(self.name, name, ANY_SPACE if is_one_space else space, type_of(kind) == "STRING")
 
+    def _find_stored_names(self) -> dict[str, list[str]]:
+        """Return the names that the files have for each used column. Iceberg renames a column only in its metadata."""
+        found: dict[str, list[str]] = {}
+        for name in self._types:
+            files = (header.table.file for header in self._headers if name in self._stored_types(header.table))
+            found[name] = list(dict.fromkeys(file.stored_names.get(name, name) for file in files))
+        used = Counter(stored for names in found.values() for stored in names)
+        for name, names in found.items():
+            is_key = any(keys.column == name for keys in self.keys)
+            if any(used[stored] > 1 for stored in names) or (is_key and names != [name]):
+                fault = f"is stored as `{names[0]}`, and an engine finds a column only by its name"
+                raise _unfit(self._headers[0].at, name, fault)
+        return found
+
     def _fingerprint(self, origin: Origin) -> str:
         """Return a hash of all that a file's check depends on, apart from the nodes at its ends."""
         keys = [(keys.column, keys.space, keys.is_text) for keys in self.keys]
@@ -160,6 +177,8 @@ class ForeignTable:
             for name in table.names:
                 if name not in self.columns or batch[name].null_count == batch.num_rows:
                     continue
+                if self.columns[name].type == "FLOAT" and is_rounded(batch[name]):
+                    raise _unfit(table.where, name, "holds a decimal that a float would round")
                 try:
                     has_nan, has_large = checked_flags(batch[name], self.columns[name].type)
                 except ValueError as fault:
@@ -211,7 +230,8 @@ class ForeignTable:
             large = any(name in check.large for check in self.checks.values())
             zones = self._zones(name)
             parts = {"zone": _zone_part(name)} if zones else {}
-            columns.append(replace(column, nan=nan, large=large, parts=parts, zones=zones))
+            for stored in self._stored_names[name]:
+                columns.append(replace(column, name=stored, nan=nan, large=large, parts=parts, zones=zones))
         return tuple(columns)
 
     def _zones(self, name: str) -> tuple[str, ...]:
@@ -225,17 +245,20 @@ class ForeignTable:
         kinds = self._stored_types(origin)
         fixed: dict[str, str | int | None] = {}
         types: dict[str, str] = {}
+        file = origin.file
         for name in self._types:
-            if name not in kinds:
-                fixed[name] = None
-            elif name in origin.partition:
-                fixed[name] = fixed_value(origin.partition[name])
-            elif len(self._types[name]) > 1:
-                types[name] = str(kinds[name])
+            stored = file.stored_names.get(name, name) if name in kinds else None
+            fixed |= dict.fromkeys(other for other in self._stored_names[name] if other != stored)
+            if stored is not None and name in origin.partition:
+                fixed[stored] = fixed_value(origin.partition[name])
+            elif stored is not None and name in file.int96 and kinds[name].tz:
+                types[stored] = "INT96"  # DuckDB gives it no zone, and would convert it by that of its session
+            elif stored is not None and len(self._types[name]) > 1:
+                types[stored] = str(kinds[name])
             if self._zones(name):
                 fixed[_zone_part(name)] = zone_name(kinds.get(name, pa.null()))
-        file = origin.file
-        return File(file.where, file.rows, fixed, types, check.long_decimals, has_uuids=bool(file.uuids))
+        long_decimals = tuple(file.stored_names.get(name, name) for name in check.long_decimals)
+        return File(file.where, file.rows, fixed, types, long_decimals, has_uuids=bool(file.uuids))
 
 
 def _zone_part(name: str) -> str:

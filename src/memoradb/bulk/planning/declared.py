@@ -29,11 +29,12 @@ def add_declared(plan: Plan, snapshot: Snapshot, note: Callable[[str], None]) ->
     tables = {name: _with_usable_references(table, tables, note) for name, table in tables.items()}
     targets = {reference.table for table in tables.values() for reference in table.references}
     labels = _labels(tables)
+    families = {name for table in tables.values() if table.ancestors for name in (table.name, *table.ancestors)}
     for name, table in tables.items():
-        if name not in targets and _only_joins(table, snapshot):
+        if name not in targets | families and _only_joins(table, snapshot):
             plan.relationships.append(_relationships(table, tables, labels))
             continue
-        plan.nodes.append(Nodes(labels[name], _columns(table.key) if table.key else None, files=[name]))
+        plan.nodes.append(Nodes(_all_labels(table, labels), _columns(table.key) if table.key else None, files=[name]))
         plan.foreign_keys += _foreign_keys(table, tables, labels)
     plan.unlinked += undeclared(plan, tables)
     for text in snapshot.notes:
@@ -67,7 +68,7 @@ def _in_order_of(key: tuple[str, ...], reference: Reference) -> Reference:
     if set(key) != set(reference.target_columns):
         return reference
     own = dict(zip(reference.target_columns, reference.columns, strict=True))
-    return Reference(tuple(own[column] for column in key), reference.table, key)
+    return replace(reference, columns=tuple(own[column] for column in key), target_columns=key)
 
 
 def _only_joins(table: TableSchema, snapshot: Snapshot) -> bool:
@@ -93,26 +94,35 @@ def _relationships(table: TableSchema, tables: Mapping[str, TableSchema], labels
     start, end = table.references
     return Relationships(
         type_for(labels[table.name]),
-        source=labels[start.table],
+        source=_all_labels(tables[start.table], labels),
         source_column=_columns(start.columns),
         source_key=_other_key(start, tables),
-        target=labels[end.table],
+        target=_all_labels(tables[end.table], labels),
         target_column=_columns(end.columns),
         target_key=_other_key(end, tables),
+        skip_unknown=not (start.is_enforced and end.is_enforced),
         files=[table.name],
     )
 
 
 def _foreign_keys(table: TableSchema, tables: Mapping[str, TableSchema], labels: Mapping[str, str]) -> list[ForeignKey]:
     entries: list[ForeignKey] = []
-    for reference in table.references:
-        target = labels[reference.table]
-        column = reference.columns[0] if len(reference.columns) == 1 else _role(reference) or target
+    # The entry of a parent's label links the nodes of its children too.
+    inherited = {reference for name in table.ancestors for reference in tables[name].references}
+    for reference in (reference for reference in table.references if reference not in inherited):
+        name, target = labels[reference.table], _all_labels(tables[reference.table], labels)
+        column = reference.columns[0] if len(reference.columns) == 1 else _role(reference) or name
         # Two keys to one table, such as `player1` and `player2`, would otherwise be indistinguishable.
-        type = _unused(type_for_column(column, target), {entry.type for entry in entries if entry.target == target})
-        columns = _columns(reference.columns)
-        entries.append(ForeignKey(type, labels[table.name], columns, target, _other_key(reference, tables)))
+        type = _unused(type_for_column(column, name), {entry.type for entry in entries if entry.target == target})
+        entry = ForeignKey(type, labels[table.name], _columns(reference.columns), target, _other_key(reference, tables))
+        entry.skip_unknown = not reference.is_enforced
+        entries.append(entry)
     return entries
+
+
+def _all_labels(table: TableSchema, labels: Mapping[str, str]) -> str:
+    """Return the labels of a table's rows, which are also rows of the tables that it inherits from."""
+    return ":".join(labels[name] for name in (table.name, *table.ancestors))
 
 
 def _role(reference: Reference) -> str:

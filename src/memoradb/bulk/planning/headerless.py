@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import compress, takewhile
 from typing import Final
@@ -119,17 +119,15 @@ def _has_header(comments: Sequence[str], delimiter: str, width: int) -> bool:
     return comments[-1].count(delimiter) == width - 1
 
 
-def find_edge_list(
-    group: Group, links: Links, delimiter: str | None, note: Callable[[str], None], lines: Sequence[str]
-) -> NoHeader | None:
-    """Return the layout of a group's first file, if its first row is to be read as an edge."""
+def find_edge_list(group: Group, links: Links, delimiter: str | None, lines: Sequence[str]) -> NoHeader | str | None:
+    """Return the layout of a group's first file if its first row is to be read as an edge, or else any advice."""
     edges = headerless_edges(lines, delimiter)
-    if edges is None or not _is_edge_list(group, links, note, edges):
+    if edges is None or not (verdict := _is_edge_list(group, links, edges)):
         return None
-    return NoHeader(edges.comments, edges.delimiter, edges.columns)
+    return verdict if isinstance(verdict, str) else NoHeader(edges.comments, edges.delimiter, edges.columns)
 
 
-def _is_edge_list(group: Group, links: Links, note: Callable[[str], None], edges: Headerless) -> bool:
+def _is_edge_list(group: Group, links: Links, edges: Headerless) -> bool | str:
     """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
     if group.has_header_line is not None:
         return not group.has_header_line
@@ -150,5 +148,4 @@ def _is_edge_list(group: Group, links: Links, note: Callable[[str], None], edges
         way = f"add {Use('relationships', path)}"
     else:
         way = f"add {Use('relationships', (type_for(group.names[0]), path))}"
-    note(f"{path}: the first row is read as the header; if the file is an edge list without one, {way}")
-    return False
+    return f"if the file is an edge list without one, {way}"

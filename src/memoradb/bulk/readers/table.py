@@ -32,6 +32,8 @@ from ..values.options import ValueOptions
 
 PREVIEW_ROWS: Final = 1_000
 """Rows in the preview of a table."""
+FIRST_ADDED: Final = -2
+"""The position of the first column that ``Table.referred_places`` adds. Further ones count down."""
 
 
 class Form(Enum):
@@ -158,6 +160,13 @@ class Table(ABC):
     def check(self, place: int) -> None:  # noqa: B027 - most formats can read every column
         """Raise ``ArgumentError`` if a column has a type that cannot be read."""
 
+    def referred_places(self, places: Sequence[int], target: Table, target_places: Sequence[int]) -> tuple[int, ...]:
+        """Add columns of ``IDS`` with the keys that some columns refer to, and return their positions.
+
+        Only a source that has its own comparison does that, and only if it finds keys that are spelled differently.
+        """
+        return ()
+
     def fingerprint(self) -> list[object]:
         """Return hashes of all the data, for a table that is no file."""
         raise NotImplementedError
@@ -189,8 +198,8 @@ class Expectation(NamedTuple):
 
     has_small_rows: bool = False
     """Whether a batch should have more rows than usual."""
-    find_no_header: Callable[[Sequence[str]], NoHeader | None] | None = None
-    """Judges the first lines of a text. Without it, the first row is the header."""
+    find_no_header: Callable[[Sequence[str]], NoHeader | str | None] | None = None
+    """Judges the first lines of a text. If it is in doubt, it returns what to do in case the first row is data."""
 
 
 class NoSuchTable(ArgumentError):

@@ -15,7 +15,7 @@ from ..mapping.plan import Settings
 from ..planning.links import Links
 from ..readers.arrow.parquet import ParquetParts
 from ..readers.arrow.reader import ArrowReader
-from ..readers.arrow.tables import Derived, TableParts, arrow_file
+from ..readers.arrow.tables import Derived, TableParts, arrow_file, with_exact_decimals
 from ..values.frames import require_pyarrow
 from ..values.options import ValueOptions
 from ..values.text_values import text_of
@@ -39,14 +39,15 @@ _INTERVAL: Final = re.compile(
 )
 
 
-def kuzu_source(directory: str, options: ValueOptions) -> TableSource:
-    """Return the import source for an export."""
+def kuzu_source(directory: str, options: ValueOptions) -> tuple[TableSource, list[tuple[str, str]]]:
+    """Return the import source for an export, and the label and property of each primary key."""
     tables = sorted(tables_in(directory), key=lambda table: bool(table.ends))
     if not tables:
         raise ArgumentError(f"{directory}: schema.cypher declares no tables of Kuzu or Ladybug.")
     reader = _KuzuReader(directory, tables, options)
     groups = [Group([table.path], (table.name,), bool(table.ends)) for table in tables]
-    return planned_source(reader, groups, Links(settings=Settings("parquet", id_property=options.id_property)))
+    source = planned_source(reader, groups, Links(settings=Settings("parquet", id_property=options.id_property)))
+    return source, [(table.name, table.key) for table in tables if table.key]
 
 
 class _KuzuReader(ArrowReader):
@@ -56,11 +57,11 @@ class _KuzuReader(ArrowReader):
         self._tables = {table.path: table for table in tables}
 
     def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
-        return [_annotated(self._tables[file], note) for file in files]
+        return with_exact_decimals([_annotated(self._tables[file], note) for file in files], note)
 
     @property
     def notes(self) -> list[str]:
-        note = f"{self._directory}: an export of Kuzu or Ladybug; its constraints and indexes are not recreated"
+        note = f"{self._directory}: an export of Kuzu or Ladybug; of its indexes, only primary keys are recreated"
         return [note, *super().notes]
 
 

@@ -87,7 +87,7 @@ def _open_entry(reader: Reader, entry: TableEntry, group: Group, links: Links) -
 
 
 def _open_tables(reader: Reader, group: Group, links: Links) -> list[Table]:
-    find_no_header = partial(find_edge_list, group, links, links.settings.delimiter, reader.note)
+    find_no_header = partial(find_edge_list, group, links, links.settings.delimiter)
     return reader.open(group.files, Expectation(group.relationships, find_no_header))
 
 

@@ -27,6 +27,8 @@ class ColumnType:
     options: Mapping[str, str] = field(default_factory=dict)
     spelling: Spelling | None = None
     """How the values are written, if not in the standard way."""
+    marks: frozenset[str] = frozenset()
+    """The texts that stand for a missing value in this column."""
 
     def parser(self, array_delimiter: str) -> Parser:
         """Return the parser for a cell. Blank cells are null, except in string, bytes and list columns.
@@ -40,7 +42,7 @@ class ColumnType:
         if self.name in BLANK_TYPES:
             return parser
         standard = self.spelling.standard if self.spelling else str
-        return lambda text: parser(standard(text)) if text.strip(" \t") else None
+        return lambda text: parser(standard(text)) if text.strip(" \t") and text not in self.marks else None
 
 
 UNTYPED: Final = ColumnType()

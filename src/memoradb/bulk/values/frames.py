@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
+from decimal import Decimal
+from types import NoneType
 from typing import Any
 
-from memoradb.core.columns import Column
+from memoradb.core.columns import Column, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.extras import import_extra
 from memoradb.storage.arrow import column_of
 
 from .columns import as_column, common_length
+from .decimals import as_texts, is_rounded, kept_as_text, warn_of_text
+from .ids import id_text
 
 
 def require_pyarrow(what: str) -> Any:
@@ -67,8 +71,25 @@ def columns_of(given: Any) -> tuple[dict[str, Column], int]:
     """Convert a frame, or a mapping from names to sequences, to (columns, row count)."""
     if is_frame(given):
         table = table_of(given)
-        return {name: column_of(table[name].combine_chunks(), name) for name in table.schema.names}, table.num_rows
+        return {name: _frame_column(table[name].combine_chunks(), name) for name in table.schema.names}, table.num_rows
     if not isinstance(given, Mapping):
         raise ArgumentError(f"Columns are a data frame or a mapping from names to lists, not a {type(given).__name__}.")
     rows = common_length(given)
-    return {name: as_column(values, name) for name, values in given.items()}, rows
+    return {name: _listed_column(values, name) for name, values in given.items()}, rows
+
+
+def _frame_column(array: Any, name: str) -> Column:
+    if is_rounded(array):
+        warn_of_text(kept_as_text(f"`{name}`"))
+        array = as_texts(array)
+    return column_of(array, name)
+
+
+def _listed_column(values: Any, name: str) -> Column:
+    try:
+        return as_column(values, name)
+    except TypeMismatch:
+        if set(map(type, values)) - {NoneType} != {Decimal}:
+            raise
+    warn_of_text(kept_as_text(f"`{name}`"))
+    return lift([None if number is None else id_text(number) for number in values])

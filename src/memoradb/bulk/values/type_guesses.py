@@ -6,17 +6,18 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from copy import copy
 from datetime import datetime
-from itertools import filterfalse, islice
+from itertools import filterfalse
 from typing import Final, Protocol
 
 from ..hints import Use, Word
+from .column_types import ColumnType
 from .spellings import DAY_FIRST, DECIMAL_COMMAS, DIGITS_MAX, MONTH_FIRST, SPELLINGS, Spelling
 from .text_values import dimensions_of
 
 NULLS: Final = frozenset(("NULL", "null", "\\N", "N/A", "n/a", "NaN", "nan"))
 """What programs write for a missing value, and for nothing else."""
 NULL_MARKERS: Final = NULLS | {"NA", "#N/A", "<NA>", "NaT", "None", "Null", "(null)"}
-"""The texts that are reported as possibly missing values. They decide nothing, since NA is also Namibia."""
+"""The usual marks for a missing value. They are one among numbers or dates, but among texts NA is also Namibia."""
 
 
 def _lines(form: str) -> re.Pattern[str]:
@@ -30,7 +31,7 @@ _FORMS: Final = {
     "long": r"0|-?[1-9]\d{0,17}",
     # At most 17 significant digits. An exponent needs a point or a sign, since 12E3 is more often a code.
     "double": r"-?(?=[0.]*+[\d.]{0,18}+(?![\d.]))(?:0|[1-9]\d{0,14})(?:\.\d+(?:[eE][+-]?\d\d?)?|[eE][+-]\d\d?)?"
-    r"|NaN|nan|-?(?:inf|Infinity)",
+    r"|-?(?:inf|Infinity)",
     "boolean": r"(?i:true|false)",
     "date": _DATE,
     "localdatetime": _MOMENT,
@@ -83,6 +84,8 @@ class Guess:
         """The type in the standard spelling; None until a value is seen."""
         self.obstacle: str | None = None
         """The value that makes strings of what otherwise looks like numbers or dates."""
+        self.marks: frozenset[str] = frozenset()
+        """The ``NULL_MARKERS`` among the values. They do not count for the type."""
         self._unwanted = {"day-first": MONTH_FIRST, "month-first": DAY_FIRST}.get(dates or "")
         self._units: set[str] = set()
         self._grouped: str | None = None
@@ -109,6 +112,12 @@ class Guess:
             return None
         (one,) = fitting
         return one if self._spellings[one] and (self._is_european or one is not DECIMAL_COMMAS) else None
+
+    @property
+    def column_type(self) -> ColumnType:
+        """The type that parses all values so far."""
+        name = self.spelling.type if self.spelling else self.type or "string"
+        return ColumnType(name, spelling=self.spelling, marks=frozenset() if name == "string" else self.marks)
 
     @property
     def has_ordered_dates(self) -> bool:
@@ -150,6 +159,9 @@ class Guess:
     def see(self, values: Iterable[str | None]) -> None:
         """Widen the type to fit more values."""
         texts = list(filter(None, values))
+        if marks := NULL_MARKERS.intersection(texts):
+            self.marks |= marks
+            texts = list(filterfalse(marks.__contains__, texts))
         lines = "\n".join(texts) + "\n"
         if self.is_text or lines.isspace():
             return
@@ -221,15 +233,14 @@ class Guess:
 
 
 def _begin_with_values(texts: list[str]) -> bool:
-    # However many values are missing, their marker counts once at most.
-    distinct = dict.fromkeys(islice(filterfalse(NULL_MARKERS.__contains__, texts), _SAMPLE))
-    return _are_mostly_values(texts[:_SAMPLE]) or _are_mostly_values(distinct)
+    first = texts[:_SAMPLE]
+    return _are_mostly_values(first) or _are_mostly_values(set(first))
 
 
 def _are_words(sample: list[str]) -> bool:
     """Return whether ``_begin_with_values`` is false for every column that starts with the sample."""
-    texts = list(filter(None, sample))
-    return sum(text not in NULL_MARKERS for text in texts) >= _SAMPLE and not _begin_with_values(texts)
+    texts = [text for text in sample if text and text not in NULL_MARKERS]
+    return len(texts) >= _SAMPLE and not _begin_with_values(texts)
 
 
 def _are_mostly_values(texts: Collection[str]) -> bool:
@@ -240,6 +251,11 @@ def _are_mostly_values(texts: Collection[str]) -> bool:
 def see_null() -> str:
     """Return the hint for a column with a text that may stand for a missing value."""
     return f"if it holds numbers or dates, see {Use('null')}"
+
+
+def marks_note(name: str, marks: Iterable[str]) -> str:
+    """Return the note for a column of numbers or dates with marks for missing values."""
+    return f"in `{name}`, {' and '.join(map(repr, sorted(marks)))} is read as a missing value"
 
 
 def guessed_note(types: Mapping[str, str]) -> str:

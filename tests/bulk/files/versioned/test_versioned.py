@@ -191,7 +191,7 @@ def test_damaged_metadata_is_refused(table, contents):
 
 
 @each_reader
-def test_columns_of_iceberg_may_be_dropped_and_added_but_not_renamed(read):
+def test_columns_of_iceberg_may_be_dropped_added_and_renamed(read):
     from pyiceberg.types import StringType
 
     table = Iceberg("people")
@@ -203,14 +203,63 @@ def test_columns_of_iceberg_may_be_dropped_and_added_but_not_renamed(read):
     assert read("people") == rows_of(table)
     with table.table.update_schema() as schema:
         schema.rename_column("born", "birthday")
-    with pytest.raises(ArgumentError, match=r"renamed column.*`born`"):
+    table.table.append(people([20, 21]).rename_columns({"born": "birthday"}))
+    assert read("people") == rows_of(table)
+
+
+@each_reader
+def test_a_name_that_iceberg_escapes_in_its_files_comes_in_as_it_is(read):
+    table = Iceberg("people")
+    with table.table.update_schema() as schema:
+        schema.rename_column("town", "home town")
+    table.table.overwrite(people([1, 2]).rename_columns({"town": "home town"}))
+    assert read("people") == rows_of(table) and "home town" in rows_of(table)[0]
+
+
+def test_the_members_of_a_struct_are_found_by_their_ids():
+    table = Iceberg("people").catalog.create_table(
+        "test.t", pa.schema({"s": pa.struct({"a b": "int64", "c": "int64"})})
+    )
+    table.append(pa.Table.from_pylist([{"s": {"a b": 1, "c": 2}}], table.schema().as_arrow()))
+    with table.update_schema() as schema:
+        schema.delete_column("s.c")
+    assert imported(table.location().removeprefix("file://")) == [{"s.a b": 1}]
+
+
+@each_reader
+def test_a_timestamp_that_spark_stores_as_int96_keeps_the_zone_that_delta_declares(read):
+    table = Delta("people")
+    expected = rows_of(table)
+    (file,) = Path("people").glob("*.parquet")
+    parquet.write_table(parquet.read_table(file), file, use_deprecated_int96_timestamps=True, store_schema=False)
+    table.append([200])
+    assert read("people") == [*expected, people([200]).to_pylist()[0]]
+
+
+def test_a_dropped_table_that_had_cleaned_up_its_metadata_does_not_come_back():
+    dropped = Iceberg("people")
+    for number in range(4):
+        dropped.append([number])
+    for file in Path("people/metadata").glob("0000[0-3]-*.json"):
+        file.unlink()
+    table = Iceberg("people")
+    with pytest.raises(ArgumentError, match="dropped table") as raised:
+        imported("people")
+    assert Path(table.table.metadata_location).name in raised.value.hint
+
+
+@each_reader
+def test_data_files_of_iceberg_without_their_metadata_are_refused(read):
+    with_history(Iceberg, "people", False)
+    shutil.move("people/metadata", "elsewhere")
+    with pytest.raises(ArgumentError, match="whose metadata lies elsewhere"):
         read("people")
 
 
 def test_an_iceberg_table_that_was_created_twice_needs_its_metadata_file():
     Iceberg("people").append([1])
     table = Iceberg("people")
-    with pytest.raises(ArgumentError, match="several versions with the same number"):
+    with pytest.raises(ArgumentError, match="the files of a dropped table"):
         imported("people")
     path = table.table.metadata_location.removeprefix("file://")
     assert imported(path) == queried(path) == rows_of(table)

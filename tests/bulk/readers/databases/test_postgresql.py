@@ -3,6 +3,7 @@
 import glob
 import itertools
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -20,6 +21,7 @@ from memoradb.bulk.readers.databases import reader as source
 from memoradb.cli.transfer import import_command
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from tests.bulk.readers.databases import school
+from tests.bulk.readers.databases.agreement import check_links, check_types
 from tests.ports import free_port
 from tests.waiting import eventually
 
@@ -111,7 +113,7 @@ def test_values_and_names_come_in_as_they_are(db, connection, url):
     """
     (found,) = db.execute(statement).rows
     assert found[:6] == ("00000000-0000-0000-0000-000000000001", 1.5, str(10**25), True, 1709200800, 3600)
-    assert found[6:] == (["a", "b"], "[1,null]", '{"a":[100000000000000000000]}', b"x", "10.0.0.1", "(1,2)")
+    assert found[6:] == (["a", "b"], "[1,null]", '{"a": [100000000000000000000]}', b"x", "10.0.0.1", "(1,2)")
 
 
 def test_whole_numbers_of_a_numeric_column_divide_as_in_sql(db, connection, url):
@@ -153,7 +155,7 @@ def test_partitions_and_inheritance_give_each_row_once_and_other_schemas_are_nam
         INSERT INTO archive.old VALUES (1);
     """)
     done = db.import_tables(url)
-    assert (done.nodes, done.relationships) == (4, 1)
+    assert (done.nodes, done.relationships) == (4, 2)
     assert "left out the schemas `archive`" in "\n".join(done.notes)
     assert db.import_tables(f"{url}?options=-csearch_path=archive").nodes == 1
 
@@ -239,3 +241,122 @@ def test_the_password_is_in_no_error(db, port, url):
         result = CliRunner().invoke(import_command, arguments)
         assert result.exit_code != 0
         assert "kestrel" not in f"{result.output}{result.exception}"
+
+
+TYPES = {
+    "bool": ("true", "v", "n.v"),
+    "int2": ("7", "v / 2", "n.v / 2"),
+    "int8": ("9007199254740993", "v + 1", "n.v + 1"),
+    "oid": ("7", "v > 5", "n.v > 5"),
+    "real": ("1.5", "v * 2", "n.v * 2"),
+    "float8": ("0.1::float8 + 0.2", "v", "n.v"),
+    "numeric(20, 2)": ("12.5", "v * 2", "n.v * 2"),
+    "numeric(30, 18)": ("1234567890.123456789012345678", "v::text", "n.v"),
+    "numeric(30)": ("1e25", "v::text", "n.v"),
+    "numeric[]": ("'{0.1234567890123456789,2}'", "v[1]::text", "n.v[0]"),
+    "money": ("1234.5", "v::numeric + 1", "n.v + 1"),
+    "money[]": ("'{1.5}'", "v[1]::numeric", "n.v[0]"),
+    "text": ("'é'", "length(v)", "size(n.v)"),
+    "varchar(5)": ("'a '", "length(v)", "size(n.v)"),
+    "char(3)": ("'a'", "v = 'a'", "n.v = 'a'"),
+    "name": ("'a'", "v", "n.v"),
+    "uuid": ("gen_random_uuid()", "v::text", "n.v"),
+    "bytea": ("'ab'", "v", "n.v"),
+    "date": ("'2024-02-29'", "extract(day from v + 1)", "(n.v + duration('P1D')).day"),
+    "date[]": ("'{2024-02-29,infinity}'", "v[2]::text", "n.v[1]"),
+    "time": ("'09:30'", "v < '12:00'", "n.v < localtime('12:00')"),
+    "time(0)": ("'24:00'", "v::text", "n.v"),
+    "timetz": ("'09:30+02'", "v < '08:00Z'", "n.v < time('08:00Z')"),
+    "timestamp": ("'2024-02-29 10:00'", "extract(hour from v)", "n.v.hour"),
+    "timestamp(0)": ("'infinity'", "v::text", "n.v"),
+    "timestamptz": ("'2024-02-29 10:00+02'", "extract(epoch from v)", "n.v.epochSeconds"),
+    "interval": (
+        "'1 month -2 days 1.5 s'",
+        "extract(day from date '2024-02-01' + v)",
+        "(date('2024-02-01') + n.v).day",
+    ),
+    "interval[]": ("'{1 year}'", "extract(day from date '2024-02-01' + v[1])", "(date('2024-02-01') + n.v[0]).day"),
+    "jsonb": ("""'{"a": 1234567890.12345678901}'""", "v::text", "n.v"),
+    "json": ("'[1.5, 2.5]'", "(v ->> 0)::float8", "n.v[0]"),
+    "mood[]": ("'{sad,ok}'", "cardinality(v)", "size(n.v)"),
+    "term": ("'1 month'", "extract(month from date '2024-02-01' + v)", "(date('2024-02-01') + n.v).month"),
+}
+"""A value of each type, and an expression of it in SQL and in MemQL."""
+
+
+def test_each_type_agrees_with_the_server_or_is_named_whatever_the_settings(db, connection, url):
+    connection.execute("CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN term AS interval")
+    covered = {connection.execute("SELECT %s::regtype::oid", [type]).fetchone()[0] for type in TYPES}
+    built_in = (
+        "SELECT oid, oid::regtype::text FROM pg_type WHERE typtype IN ('b', 'r', 'm') AND typcategory NOT IN ('A', 'Z')"
+    )
+    others = [name for oid, name in connection.execute(built_in) if oid not in covered and name != "integer"]
+    for setting in ("datestyle = German", "intervalstyle = sql_standard", "extra_float_digits = 0"):
+        connection.execute(f"ALTER DATABASE {connection.info.dbname} SET {setting}")
+    connection.execute(f"ALTER DATABASE {connection.info.dbname} SET statement_timeout = 500")
+    check_types(db, connection.execute, url, TYPES, others)
+
+
+@pytest.mark.parametrize(
+    ("key", "column", "keys", "values"),
+    [
+        ("char(3)", "varchar", "('a'), ('b')", "('a '), ('b')"),
+        ("char(3)", "text", "('a'), ('b')", "('a '), ('b')"),
+        ("date", "timestamp", "('2024-01-01'), ('2024-01-02')", "('2024-01-01')"),
+        ("numeric(20, 2)", "numeric(20, 2)", "(123456789012345678.01), (123456789012345678.02), (1.5)", "(1.5)"),
+        ("numeric", "integer", "(1.00), (2.5)", "(1)"),
+        ("citext", "citext", "('Ada'), ('Bo')", "('ada'), ('BO'), (NULL)"),
+    ],
+)
+def test_a_foreign_key_is_compared_as_the_server_does(db, connection, url, key, column, keys, values):
+    connection.execute("CREATE EXTENSION citext")
+    check_links(db, connection.execute, url, key, column, keys, values, f"t.k = CAST(s.k AS {key})")
+
+
+def test_rows_that_a_policy_hides_are_an_error_unless_that_is_accepted(db, connection, url):
+    role = f"reader{next(NUMBERS)}"
+    connection.execute(f"""
+        CREATE TABLE note (id integer PRIMARY KEY); INSERT INTO note SELECT generate_series(1, 100);
+        ALTER TABLE note ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON note USING (id < 3);
+        CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}'; GRANT SELECT ON note TO {role};
+    """)
+    url = url.replace("ada:", f"{role}:")
+    with pytest.raises(ArgumentError, match="row-level security") as raised:
+        db.import_tables(url)
+    assert db.import_tables(url + re.search(r"\?options=\S+", raised.value.hint)[0]).nodes == 2
+    connection.execute("CREATE TABLE a_secret (id integer)")
+    with pytest.raises(ArgumentError, match=r"`a_secret`.*permission denied"):
+        db.import_tables(url)
+
+
+@pytest.mark.parametrize("first_elsewhere", [1, 10])
+def test_each_label_has_the_rows_and_the_links_of_its_select(db, connection, url, first_elsewhere):
+    connection.execute(f"""
+        CREATE TABLE shop (id integer PRIMARY KEY); INSERT INTO shop VALUES (1), (2);
+        CREATE TABLE payment (id integer PRIMARY KEY, shop_id integer REFERENCES shop);
+        CREATE TABLE late (days integer, FOREIGN KEY (shop_id) REFERENCES shop) INHERITS (payment);
+        CREATE SCHEMA chunks; CREATE TABLE chunks.c1 () INHERITS (payment); CREATE TABLE chunks.c2 () INHERITS (late);
+        CREATE TABLE refund (payment_id integer REFERENCES payment);
+        INSERT INTO payment VALUES (1, 1), (2, 2); INSERT INTO late VALUES (2, 1, 5); INSERT INTO refund VALUES (1);
+        INSERT INTO chunks.c1 VALUES ({first_elsewhere}, 2), (11, 9); INSERT INTO chunks.c2 VALUES (12, 2, 5);
+        CREATE TABLE visit (day integer, shop_id integer) PARTITION BY LIST (day);
+        CREATE TABLE monday PARTITION OF visit (FOREIGN KEY (shop_id) REFERENCES shop) FOR VALUES IN (1);
+        CREATE TABLE other PARTITION OF visit DEFAULT; INSERT INTO visit VALUES (1, 1), (2, 2), (2, 9);
+    """)
+    db.import_tables(url)
+    for table in ("payment", "late", "visit"):
+        rows = connection.execute(f"SELECT count(*), count(shop.id) FROM {table} LEFT JOIN shop ON shop.id = shop_id")
+        found = db.execute(f"MATCH (n:{table.title()}) OPTIONAL MATCH (n)-[r]->(:Shop) RETURN count(*), count(r)")
+        assert found.rows == rows.fetchall()
+    assert db.execute("MATCH (:Refund)-->(p:Payment) RETURN p.id, p.shop_id").rows == [(1, 1)]
+    Path("a.toml").write_text('database = "other.db"\nnodes = [{label = "All", table = "payment"}]')
+    assert db.import_plan("a.toml", database=url).nodes == 6
+
+
+def test_a_database_without_an_encoding_is_read_as_utf8(db, port):
+    with connect(port, "postgres") as administration:
+        administration.execute("CREATE DATABASE old ENCODING 'SQL_ASCII' TEMPLATE template0")
+    with connect(port, "old") as connection:
+        connection.execute("CREATE TABLE t AS SELECT 'Åsa' AS name".encode())
+    db.import_tables(url_of(port, "old"))
+    assert db.execute("MATCH (n) RETURN n.name").rows == [("Åsa",)]

@@ -6,6 +6,7 @@ import io
 import os
 import re
 from collections.abc import Callable
+from itertools import chain
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError, MemoraDBError
@@ -43,11 +44,18 @@ def _newest(store: Store, root: str) -> str:
         if found := METADATA_FILE.fullmatch(name):
             numbered.setdefault(int(found[1] or found[2]), []).append(name)
     newest, *rivals = numbered[max(numbered)]  # a commit that failed may leave its file
-    # A table that is dropped and created again counts from zero, beside the files of the old one.
-    repeated = [name for names in numbered.values() if len(names) > 1 for name in names]
-    if rivals or len({_metadata(store, root, name).table_uuid for name in repeated}) > 1:
-        hint = f"Give the path of the metadata file that the catalog names, such as {joined(root, FOLDER)}/{newest}."
-        raise ArgumentError(f"The Iceberg table {root} has several versions with the same number.", hint=hint)
+    # A table that is dropped and created again counts from zero, beside those files that the old one has kept.
+    compared = {
+        numbered[min(numbered)][0],
+        newest,
+        *(name for names in numbered.values() if names[1:] for name in names),
+    }
+    if rivals or (len(compared) > 1 and len({_metadata(store, root, name).table_uuid for name in compared}) > 1):
+        names = chain.from_iterable(numbered.values())
+        latest = max(names, key=lambda name: _metadata(store, root, name).last_updated_ms)
+        hint = f"Give the path of the metadata file that the catalog names, such as {joined(root, FOLDER)}/{latest}."
+        cause = "several versions with the same number" if rivals else "the files of a dropped table beside its own"
+        raise ArgumentError(f"The Iceberg table {root} has {cause}.", hint=hint)
     return newest
 
 

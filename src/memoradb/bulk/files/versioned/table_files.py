@@ -44,29 +44,41 @@ class TableFile(str):
         file.constants = partition
         return file
 
-    def current_columns(self, stored: Any) -> list[str]:
-        """Return the names in the file's Arrow schema that the table has not dropped since.
+    def current_columns(self, stored: Any) -> dict[str, str]:
+        """Return the present name of each column in the file's Arrow schema that the table has not dropped since.
 
-        Raises:
-            ArgumentError: a column was renamed, or a member of a struct was renamed or dropped.
+        Iceberg knows a column by its field id. A file has the name of its time, perhaps with escaped characters.
         """
         version = self.version
-        current: list[str] = []
+        current: dict[str, str] = {}
         for column in stored:
             field_id = _field_id(column) or version.ids.get(column.name)
             if field_id is None:
                 if column.name in version.schema.names:
-                    current.append(column.name)
+                    current[column.name] = column.name
             elif field_id in version.names:
-                self._require_name(column, field_id)
-                for member in _members(column.type):
-                    self._require_name(member, _field_id(member))
-                current.append(column.name)
+                current[column.name] = version.names[field_id]
         return current
 
-    def _require_name(self, column: Any, field_id: int | None) -> None:
-        if field_id is not None and self.version.names.get(field_id) != column.name:
-            raise unsupported(self.version.root, f"a renamed column, or a dropped member of a struct (`{column.name}`)")
+    def with_current_members(self, array: Any) -> Any:
+        """Give the members of the structs in an array their present names, and leave out those that were dropped."""
+        import pyarrow
+
+        kind, names = array.type, self.version.names
+        if not any(names.get(id, "") != member.name for member in _members(kind) if (id := _field_id(member))):
+            return array
+        if pyarrow.types.is_struct(kind):
+            members = zip(map(_field_id, kind), array.flatten(), strict=True)
+            kept = {names[id]: self.with_current_members(member) for id, member in members if id in names}
+            return pyarrow.StructArray.from_arrays([*kept.values()], [*kept], mask=array.is_null())
+        is_map = pyarrow.types.is_map(kind)
+        children = map(self.with_current_members, array.values.flatten() if is_map else [array.values])
+        return type(array).from_arrays(array.offsets, *children, mask=array.is_null())
+
+    def is_instant(self, name: str) -> bool:
+        """Return whether the table declares a column as a timestamp with a zone, which INT96 does not record."""
+        schema = self.version.schema
+        return name in schema.names and getattr(schema.field(name).type, "tz", None) is not None
 
     def absent_columns(self, stored: Collection[str]) -> dict[str, Any]:
         """Return an Arrow scalar for each column that is not ``stored``: the partition's value, or else null."""

@@ -56,6 +56,11 @@ class ArrowParts(TableParts):
         source.seek(0)
         return pyarrow.ipc.open_stream(source)
 
+    def columns(self, names: list[str]) -> Iterator[Any]:
+        if self._path is None:
+            self._reader = list(self._reader)  # a stream can be read only once
+        return super().columns(names)
+
     def _record_batches(self) -> Iterable[pyarrow.RecordBatch]:
         if self._path is None:
             return self._reader

@@ -1,7 +1,7 @@
 """Read Parquet files in batches, restoring the values that pyarrow leaves as bytes, overflows or omits.
 
-Spark's INT96 timestamps become local datetimes in UTC. They are cut to microseconds in a part with years outside 1677
-to 2262, which nanoseconds cannot hold.
+Spark's INT96 timestamps become local datetimes in UTC, unless a Delta or Iceberg table declares a zone. They are cut
+to microseconds in a part with years outside 1677 to 2262, which nanoseconds cannot hold.
 """
 
 from __future__ import annotations
@@ -12,14 +12,16 @@ import re
 import struct
 from collections.abc import Callable, Iterator
 from functools import partial
+from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError
 
 from ...files.blocks import open_file, size_of
 from ...files.versioned.stores import file_stamp
-from ...files.versioned.table_files import TableFile
+from ...files.versioned.table_files import TableFile, unsupported
 from ...values.frames import period_texts, require_pyarrow
+from . import tables
 from .tables import TableParts, arrow_file, empty_batch, opening
 
 if TYPE_CHECKING:
@@ -29,6 +31,7 @@ MAGIC: Final = b"PAR1"
 
 _SERIAL: Final = re.compile(rb"(\x15\x04\x25[\x00\x02]\x18.[^\x00]*?\x25)\x2c\x00", re.DOTALL)
 """In Thrift: an INT64 column, its repetition and name, and converted type 22, which Kuzu invented for SERIAL."""
+_ICEBERG_NAME: Final = re.compile(r"\d{5}-\d+-[0-9a-f-]{36}[-\d]*\.parquet")
 
 
 class ParquetParts(TableParts):
@@ -49,11 +52,16 @@ class ParquetParts(TableParts):
             size = remote().seek(0, os.SEEK_END) if remote else size_of(where)
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
-        self._current = self.table_file.current_columns(schema) if self.table_file else None
+        if self.table_file is None and _is_of_iceberg(where, schema):
+            raise unsupported(os.path.dirname(where), "data files of Iceberg whose metadata lies elsewhere")
+        current = self.table_file.current_columns(schema) if self.table_file else {name: name for name in schema.names}
+        self.stored_names = {name: stored for stored, name in current.items()}
+        """The name that the file has for each column."""
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
-        self.uuids = [leaf.path for leaf in leaves if str(leaf.logical_type).upper() == "UUID"]
+        self.uuids = [current.get(leaf.path, leaf.path) for leaf in leaves if str(leaf.logical_type).upper() == "UUID"]
         """The paths of the columns that have Parquet's type for UUIDs."""
-        self.int96 = [leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96"]
+        stored_int96 = (leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96")
+        self.int96 = [current.get(name, name) for name in stored_int96]
         """The columns with Spark's old kind of timestamp, which does not say that it is in UTC."""
         rows = self._metadata.num_rows
         pandas = {} if self.table_file else schema.pandas_metadata or {}
@@ -80,7 +88,12 @@ class ParquetParts(TableParts):
 
     def stored_columns(self, names: list[str], rows: int) -> Iterator[Any]:
         """Yield batches of some columns as pyarrow reads them, without reading the others."""
-        return self._read(rows, "us", names)
+        stored = [self.stored_names[name] for name in names]
+        return (batch.select(stored).rename_columns(names) for batch in self._read(rows, "us", stored))
+
+    def columns(self, names: list[str]) -> Iterator[Any]:
+        with opening(self.where, "Parquet"):
+            yield from self.stored_columns(names, tables.PART_ROWS)
 
     def _read(self, rows: int, int96_unit: str, names: list[str] | None = None) -> Iterator[Any]:
         try:
@@ -116,13 +129,23 @@ class ParquetParts(TableParts):
         if not {"UUID", "INTERVAL"}.isdisjoint(self._logical_types):
             leaves = iter(self._logical_types)
             batch = pyarrow.record_batch([_typed(array, leaves) for array in batch.columns], batch.schema.names)
-        if self._current is not None:
-            batch = batch.select(self._current)
+        if file := self.table_file:
+            arrays = {name: file.with_current_members(batch[stored]) for name, stored in self.stored_names.items()}
+            for name in filter(file.is_instant, self.int96):
+                arrays[name] = arrays[name].cast(pyarrow.timestamp(arrays[name].type.unit, "UTC"))
+            batch = pyarrow.record_batch([*arrays.values()], [*arrays]) if arrays else batch.select([])
         for name, kind in self._periods.items():
             batch = batch.set_column(batch.schema.get_field_index(name), name, period_texts(batch[name], kind))
         for name, numbers in self._ranges.items():
             batch = batch.append_column(name, pyarrow.array(numbers[first_row:][: batch.num_rows], pyarrow.int64()))
         return batch
+
+
+def _is_of_iceberg(path: str, schema: Any) -> bool:
+    """Return whether Iceberg wrote a file into a table's folder. Only the metadata says if its rows still count."""
+    *folders, name = PurePath(path).parts
+    is_marked = b"iceberg.schema" in (schema.metadata or {}) or _ICEBERG_NAME.fullmatch(name) is not None
+    return is_marked and "data" in folders and all(b"PARQUET:field_id" in (one.metadata or {}) for one in schema)
 
 
 def _metadata(path: str) -> Any:

@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from ...values.columns import named
 from .parquet import ParquetParts
-from .tables import Derived, TableParts
+from .tables import Derived, TableParts, with_exact_decimals
 
 _NULL: Final = "__HIVE_DEFAULT_PARTITION__"
 
@@ -28,9 +28,12 @@ def partition_of(path: str) -> dict[str, str | None]:
     return {unquote(name): None if text == _NULL else unquote(text) for name, text in pairs}
 
 
-def with_partitions(tables: Sequence[TableParts], note: Callable[[str], None] = lambda text: None) -> list[TableParts]:
-    """Add the partition columns that the files lack."""
-    return list(map(with_constants, tables, partition_values(tables, note)))
+def completed(
+    tables: Sequence[TableParts], note: Callable[[str], None], warn: Callable[[str], None]
+) -> list[TableParts]:
+    """Add the partition columns that the files lack, and keep the digits of long decimals."""
+    values = partition_values(tables, note)
+    return list(map(with_constants, with_exact_decimals(tables, warn), values))
 
 
 def partition_values(tables: Sequence[TableParts], note: Callable[[str], None]) -> list[dict[str, Any]]:

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, Final
 
+import numpy as np
+
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
@@ -20,6 +22,7 @@ from ...values.annotations import is_annotated
 from ...values.bad_row import BadRow, Describe
 from ...values.choices import choice_of, names_in_cell
 from ...values.column_types import why_unparsable
+from ...values.decimals import warn_of_text
 from ...values.flattening import flat_arrays, flat_lists, stored_as_text, text_columns
 from ...values.frames import require_pyarrow, table_of
 from ...values.ids import Keys
@@ -30,7 +33,7 @@ from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan,
 from . import tables
 from .ipc import ArrowParts
 from .parquet import MAGIC, ParquetParts
-from .partitions import with_partitions
+from .partitions import completed
 from .tables import Chained, Derived, TableParts, empty_batch
 
 PANDAS_INDEX: Final = "__index_level_0__"
@@ -48,7 +51,7 @@ def table_at(path: Any) -> TableParts:
 def one_table(given: Any) -> TableParts:
     """Open a Parquet file, a folder of parts or a data frame as one table."""
     found = [ParquetParts(one) if isinstance(one, str) else table_at(one) for one in paths_of(given, frames=True)]
-    return Chained(with_partitions(found))
+    return Chained(completed(found, lambda text: None, warn_of_text))
 
 
 class ArrowReader(Reader):
@@ -63,14 +66,29 @@ class ArrowReader(Reader):
         group = _Group(files[0] if isinstance(files[0], str) else "the table", self.options)
         self._groups.append(group)
         opened = self._open_files(files, group.note_on_first)
+        group.is_counted = _count_rows(opened)
         return [ArrowTable(table, opened[0].where, group, expectation) for table in opened]
 
     def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
-        return with_partitions([table_at(file) for file in files], note)
+        return completed([table_at(file) for file in files], note, note)
 
     @property
     def notes(self) -> list[str]:
         return [*(note for group in self._groups for note in group.notes), *super().notes]
+
+
+def _count_rows(opened: Sequence[TableParts]) -> bool:
+    """Return whether the unnamed index of pandas is 0, 1, 2, ... or 1, 2, 3, ... in each table, or through all."""
+    expected = 0
+    for table in (table for table in opened if PANDAS_INDEX in table.names):
+        starts = {0, 1, expected}
+        for batch in table.columns([PANDAS_INDEX]):
+            numbers = Keys.of_arrow(batch[PANDAS_INDEX]).numbers if batch[PANDAS_INDEX].type == "int64" else None
+            if numbers is None or numbers[0] not in starts or (np.diff(numbers) != 1).any():
+                return False
+            expected = int(numbers[-1]) + 1
+            starts = {expected}
+    return True
 
 
 class _Group:
@@ -80,6 +98,8 @@ class _Group:
         self._first = first
         self.options = options
         self.notes: dict[str, None] = {}
+        self.is_counted = False
+        """Whether the unnamed index of pandas only counts the rows."""
         self.json_columns: set[str] = set()
         """The columns that ``flatten`` has turned into JSON text."""
 
@@ -92,7 +112,7 @@ class _Group:
     def flatten(self, batch: Any) -> Iterator[tuple[str, Any]]:
         """Yield the name and the array of each flat column."""
         for name, array in zip(batch.schema.names, batch.columns, strict=True):
-            if name == PANDAS_INDEX and array.type == "int64":
+            if name == PANDAS_INDEX and self.is_counted:
                 self.note(f"{self._first}: `{name}`, the row number of pandas, is left out")
             elif is_annotated([name]):  # an annotated column means what its name says
                 yield name, _cleaned(array, self.options)

@@ -13,6 +13,7 @@ from memoradb.core.errors import ArgumentError
 
 from ...files.blocks import open_file
 from ...values.columns import named
+from ...values.decimals import as_texts, is_rounded, kept_as_text, may_be_rounded
 
 if TYPE_CHECKING:
     import pyarrow
@@ -63,6 +64,10 @@ class TableParts(ABC):
                 return
             yield batch
 
+    def columns(self, names: list[str]) -> Iterator[Any]:
+        """Yield batches with at least some of the columns. The table can be read again afterwards."""
+        return self.batches(PART_ROWS)
+
     def parts(self, rows: int) -> Iterator[tuple[dict[str, Column], int]]:
         """Yield (columns by name, row count) for batches of at most ``rows`` rows."""
         from memoradb.storage.arrow import column_of
@@ -86,6 +91,24 @@ class Derived(TableParts):
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
         return map(self._derive, self._table.batches(rows))
+
+
+def with_exact_decimals(tables: Sequence[TableParts], note: Callable[[str], None]) -> list[TableParts]:
+    """Turn a column of decimals into text in all tables, if one of its values would be rounded."""
+    rounded: dict[str, None] = {}
+    for table in tables:
+        names = [field.name for field in table.schema if may_be_rounded(field.type) and field.name not in rounded]
+        for batch in table.columns(names) if names else ():
+            rounded |= dict.fromkeys(name for name in names if name not in rounded and is_rounded(batch[name]))
+    if not rounded:
+        return [*tables]
+    note(kept_as_text(named(rounded)))
+
+    def columns(batch: Any) -> Iterator[tuple[str, Any]]:
+        for name, array in zip(batch.schema.names, batch.columns, strict=True):
+            yield name, as_texts(array) if name in rounded else array
+
+    return [Derived(table, columns) for table in tables]
 
 
 class Chained(TableParts):

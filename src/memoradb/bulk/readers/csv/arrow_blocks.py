@@ -61,7 +61,7 @@ class ArrowBlocks:
         types = dict.fromkeys(names, pyarrow.string())
         for place, wanted in selection.items():
             type = wanted.type
-            if not (type.is_list or type.spelling) and type.name in _TYPES:
+            if not (type.is_list or type.spelling or type.marks) and type.name in _TYPES:
                 types[str(place)] = _TYPES[type.name]
         self._used = [str(place) for place in selection]
         self._texts = [name for name in self._used if types[name] == pyarrow.string()]
@@ -148,6 +148,9 @@ class ArrowBlocks:
     def _values(self, name: str, type: ColumnType, array: Any, data: bytes) -> Column | None:
         if type.is_list:
             return self._lists(name, type, array, data)
+        if type.marks:
+            is_mark = compute.match_substring_regex(array, f"^({'|'.join(map(re.escape, type.marks))})$")
+            array = compute.if_else(is_mark, pyarrow.nulls(len(array), array.type), array)
         if type.spelling:
             if convert := type.spelling.convert:
                 distinct = compute.unique(array)
@@ -155,8 +158,9 @@ class ArrowBlocks:
                 array = pyarrow.array(texts, pyarrow.string()).take(compute.index_in(array, distinct))
             for pattern, replacement in () if convert else type.spelling.steps:
                 array = compute.replace_substring_regex(array, pattern, replacement)
+        if (type.spelling or type.marks) and type.name in _TYPES:
             try:
-                array = array.cast(_TYPES[type.spelling.type])
+                array = array.cast(_TYPES[type.name])
             except pyarrow.ArrowException:
                 return None
         if type.name in INTEGER_BITS and _may_be_wrapped(array, data):

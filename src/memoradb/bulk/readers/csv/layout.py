@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import islice
+from itertools import islice, pairwise
 from typing import Final
 
 import numpy as np
@@ -20,6 +20,7 @@ from ...files.charsets import find_encoding
 from ...files.workbooks import sheet_at, split_workbook
 from ...hints import Use
 from ...values.annotations import is_annotated, is_apoc
+from ...values.type_guesses import Guess
 from ..table import NoHeader
 from .options import AUTO, CsvOptions
 
@@ -28,7 +29,8 @@ _SAMPLE_BYTES: Final = 1 << 16
 _SAMPLE_ROWS: Final = 30
 _TITLE_LINES_MAX: Final = 10
 _NUMBER: Final = re.compile(r"\s*-?\d[\d.,:/-]*\s*")
-_TOTAL: Final = re.compile(rb'\W*(?:grand )?(?:totals?|summ?[ae]?|gesamt)[":]*[,;\t|]', re.IGNORECASE)
+_HAS_DIGIT: Final = re.compile(r"\d").search
+_YEAR: Final = re.compile(r"1[6-9]\d\d|2[01]\d\d")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +53,7 @@ class CsvFile:
         options: CsvOptions,
         note: Callable[[str], None],
         first: CsvFile | None,
-        find_no_header: Callable[[Sequence[str]], NoHeader | None] | None = None,
+        find_no_header: Callable[[Sequence[str]], NoHeader | str | None] | None = None,
     ) -> None:
         """Examine a file. If it has no header, it takes that of ``first``, the first file of its group.
 
@@ -85,13 +87,13 @@ class CsvFile:
         self.header_at = f"{path}:{self._skipped + 1}"
         self._has_rows = len(sample) > 1
         self._is_quoted = raw.startswith('"')
-        self.has_row_numbers: bool = all((r.fields[0] or "0").isdigit() for r in sample[1:] if r.fields)
         if first is not None and not _is_header_like(self.columns, first.columns):
             self.columns, self.dialect, self._trims, self._skipped = first.columns, first.dialect, first._trims, 0
             if sample and first._has_rows:  # after a file with only a header, this is what the caller expects
                 self.note(f"no header found; it is read with that of {first.path}")
             return
-        if find_no_header and options.skip_lines is None and (layout := find_no_header(lines)):
+        layout = find_no_header(lines) if find_no_header and options.skip_lines is None else None
+        if isinstance(layout, NoHeader):
             self.is_headerless = True
             self.columns, self._skipped = layout.columns, layout.comments
             self.dialect = replace(self.dialect, delimiter=layout.delimiter)
@@ -120,7 +122,7 @@ class CsvFile:
             self.note("fields are in single quotes")
         if self._trims:
             self.note(self._padding().note)
-        self._check_header(raw, {record.line: record.fields for record in sample[1:]})
+        self._check_header(raw, {record.line: record.fields for record in sample[1:]}, len(above), layout)
 
     def _sample(self) -> list[str]:
         """Return the first lines, and detect the line ends."""
@@ -136,7 +138,7 @@ class CsvFile:
             self.note("lines end with a carriage return (CR)")
         return re.split(r"\r\n?|\n" if self._has_cr else "\n", decoded(data))
 
-    def _check_header(self, raw: str, rows: dict[int, list[str | None]]) -> None:
+    def _check_header(self, raw: str, rows: dict[int, list[str | None]], above: int, advice: str | None) -> None:
         """Refuse or note a header that seems to be a title, a row of data, or split at the wrong character."""
         columns, is_plain = self.columns, not is_annotated(self.columns)
         if len(columns) == 1 and not split_workbook(self.path):
@@ -152,8 +154,14 @@ class CsvFile:
                         rows = {line: [*(row[0] or "").split(mark)] for line, row in rows.items() if row}
         if not is_plain or self.options.skip_lines is not None:
             return
-        if number := next(filter(_NUMBER.fullmatch, columns), None):
-            self.note(f"a column is named {number!r}; if the first line is data, put a header line or file before it")
+        if _may_be_data(columns, list(rows.values()), self.dialect.delimiter == ";"):
+            raise ArgumentError(
+                f"{self.header_at}: {raw[:80]!r} looks like the rows below it, and not like a header.",
+                hint=f"If it is the header, pass {Use('skip_lines', above)}. Otherwise "
+                f"put a header line before it{f'; {advice}' if advice else '.'}",
+            )
+        if advice:
+            self.note(f"the first row is read as the header; {advice}")
         widths = sorted(map(len, rows.values()))
         for line, row in islice(rows.items(), _TITLE_LINES_MAX):
             is_wider = columns[0] and len(row) == widths[len(widths) // 2] >= 2 * sum(map(bool, columns))
@@ -165,7 +173,7 @@ class CsvFile:
 
     def blocks(self, is_preview: bool = False) -> Iterator[Block]:
         """Yield the blocks below the header. Skipped rows become empty lines, so line numbers stay true."""
-        dialect, rules, last = self.dialect, list(self._rules()), b""
+        dialect, rules = self.dialect, list(self._rules())
         cut, block_bytes = partial(after_last_record, dialect=dialect), _SAMPLE_BYTES if is_preview else None
         for block in read_blocks(self.path, cut, self._encoding, self._has_cr, block_bytes):
             data, above = block.data, max(0, self._skipped + 1 - block.line)
@@ -184,11 +192,7 @@ class CsvFile:
             self._seen.add((block.line, len(data)))
             if is_new and self.options.trim is None and not self._trims and _is_padded(data, dialect):
                 self.note(f"some values begin or end with spaces, which texts keep; {Use('trim', True)} removes them")
-            last = data[-_SAMPLE_BYTES:].rstrip().rpartition(b"\n")[2] or last
-            block = replace(block, data=data, line=block.line + above)
-            yield block
-        if _TOTAL.match(last):
-            self.note(f"the last row looks like a total, but is read as data: {decoded(last)[:80]!r}")
+            yield replace(block, data=data, line=block.line + above)
 
     def _padding(self) -> _Rule:
         start, end = _edges(self.dialect)
@@ -277,6 +281,28 @@ def _is_padded(data: bytes, dialect: Dialect) -> bool:
     if dialect.quote and len(spaces):
         spaces = spaces[np.searchsorted(np.flatnonzero(raw == ord(dialect.quote)), spaces) % 2 == 0]
     return bool(len(spaces))
+
+
+def _may_be_data(header: Sequence[str], rows: Sequence[Sequence[str | None]], is_european: bool) -> bool:
+    """Return whether a header has a number or date above every column of those. Years may head a wide table."""
+
+    def are_values(texts: Sequence[str | None]) -> bool:
+        guess = Guess(is_european, True, "day-first")
+        guess.see(texts)
+        return guess.column_type.name not in ("string", "boolean")
+
+    if not any(map(_HAS_DIGIT, header)):
+        return False
+    columns = [[row[place] for row in rows if place < len(row)] for place in range(len(header))]
+    typed = [place for place, column in enumerate(columns) if are_values(column)]
+    if not typed or not all(are_values([header[place]]) for place in typed):
+        return False
+    if not all(_YEAR.fullmatch(header[place]) for place in typed):
+        return True
+    steps = {int(header[later]) - int(header[earlier]) for earlier, later in pairwise(typed)}
+    are_years_below = all(_YEAR.fullmatch(cell) for place in typed for cell in columns[place] if cell)
+    is_ordered = min(steps, default=1) > 0 or max(steps) < 0
+    return not (steps in ({1}, {-1}) or (is_ordered and not are_years_below))
 
 
 def _has_joined_rows(data: bytes) -> bool:

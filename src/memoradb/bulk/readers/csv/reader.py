@@ -7,7 +7,8 @@ column of each error.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
@@ -22,15 +23,17 @@ from memoradb.core.values import Value
 
 from ...files.blocks import Block, size_of
 from ...hints import Use
+from ...values.annotations import is_annotated
 from ...values.bad_row import BadRow
 from ...values.choices import Choice, choice_of
 from ...values.column_types import ColumnType, why_unparsable
 from ...values.ids import Keys
 from ...values.options import ValueOptions
-from ...values.type_guesses import Guess, guessed_note
+from ...values.type_guesses import Guess, guessed_note, marks_note
 from ..table import WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from .layout import CsvFile, decoded, is_utf8
 from .options import CsvOptions
+from .totals import ends_with_sums, named_total
 
 if TYPE_CHECKING:
     from .arrow_blocks import ArrowBlocks
@@ -49,7 +52,11 @@ class CsvReader(Reader):
     def open(self, files: Sequence[Any], expectation: Expectation) -> list[Table]:
         first = CsvFile(files[0], self._options, self.note, None, expectation.find_no_header)
         others = [CsvFile(path, self._options, self.note, first) for path in files[1:]]
-        return [CsvTable(file, first, self.note) for file in (first, *others)]
+        tables = [CsvTable(file, first, self.note) for file in (first, *others)]
+        is_counted = not first.columns[0] and _count_rows(tables)
+        for table in tables:
+            table.name_columns(first, is_counted)
+        return [*tables]
 
     @property
     def remaining_options(self) -> ValueOptions:
@@ -87,6 +94,8 @@ class CsvReader(Reader):
             is_guessing = any(self._is_guessed(wanted) for _, selection in readings for wanted in selection.values())
             first.file.note(guessed_note(types) + (f" ({Use('guess_types', False)} keeps text)" if is_guessing else ""))
         for name, type in types.items():
+            if type != "string" and guesses[name].marks:
+                first.file.note(marks_note(name, guesses[name].marks))
             if remark := guesses[name].remark(name, type != "string"):
                 first.file.note(f"`{name}` {remark}")
 
@@ -114,9 +123,11 @@ class CsvReader(Reader):
         name = spelling.type if spelling else guess.type or "string"
         if wanted.type.name not in (None, name):
             return None
-        if wanted.is_compared and name not in ("long", "date"):  # only these keep the spelling of an id
+        if wanted.is_compared and (guess.marks or name not in ("long", "date")):  # an id must keep its spelling
             name = "string"
-        return replace(wanted.type, name=name, spelling=spelling)
+        return replace(
+            wanted.type, name=name, spelling=spelling, marks=frozenset() if name == "string" else guess.marks
+        )
 
 
 class CsvTable(SharingTable):
@@ -134,24 +145,59 @@ class CsvTable(SharingTable):
         self.size = size_of(file.path)
         self.has_header_line = not first.is_headerless
         self.columns = [name or f"column_{number}" for number, name in enumerate(file.columns, 1)]
-        for place, name in enumerate(file.columns):
-            if not name and not place and first.has_row_numbers:
+
+    def name_columns(self, first: CsvFile, is_counted: bool) -> None:
+        """Say what becomes of the columns without a name. The first is left out if it ``is_counted``."""
+        for place, name in enumerate(self.file.columns):
+            if not name and not place and is_counted:
                 self.row_numbers = (0,)
-                first.note("column 1 has no name and holds row numbers, so it is left out")
+                first.note("column 1 has no name and counts the rows, so it is left out")
             elif not name:
                 first.note(f"column {place + 1} has no name; any values in it are stored as `{self.columns[place]}`")
 
     def read_together(self, selections: Sequence[Selection], scan: Scan = WHOLE) -> Iterator[tuple[int, Batch]]:
+        return self._parsed(self._blocks(scan.is_preview), selections, scan)
+
+    def _parsed(
+        self, blocks: Iterable[Block], selections: Sequence[Selection], scan: Scan
+    ) -> Iterator[tuple[int, Batch]]:
         parsers = [_BlockParser(self.file, selection) for selection in selections]
-        for block in self.file.blocks(scan.is_preview):
+        for block in blocks:
             is_regular = self._is_regular(block)
             for number, parser in enumerate(parsers):
                 batch = parser.with_arrow(block, scan.sample_rows) if is_regular else None
                 yield number, batch or parser.record_by_record(block)
 
-    def show_texts(self, guesses: dict[int, Guess]) -> None:
+    def _blocks(self, is_preview: bool = False) -> Iterator[Block]:
+        """Yield the file's blocks, without a last row that is the total of the others."""
+        for block in self.file.blocks(is_preview):
+            total = named_total(block, self.file.dialect)
+            if total and self._total and total.line == self._total.line:
+                block = replace(block, data=block.data[: block.data.rstrip().rfind(b"\n") + 1])
+            yield block
+
+    @cached_property
+    def _total(self) -> Record | None:
+        """The last row, if it is named a total and has the sums of the others. Finding out takes three readings."""
+        last = deque((block for block in self.file.blocks() if block.data.strip()), maxlen=1)[0]
+        total = named_total(last, self.file.dialect)
+        if total is None or len(total.fields) > len(self.columns) or is_annotated(self.columns):
+            return None
+        _, *filled = (place for place, cell in enumerate(total.fields) if cell and cell.strip())
+        guesses = {place: Guess(self.file.dialect.delimiter == ";", True, None) for place in filled}
+        self.show_texts(guesses, self.file.blocks())
+        types = {place: guess.column_type for place, guess in guesses.items()}
+        if filled and all(type.name in ("long", "double") for type in types.values()):
+            selection = {place: Wanted(Form.VALUES, self.columns[place], type) for place, type in types.items()}
+            if ends_with_sums(batch for _, batch in self._parsed(self.file.blocks(), [selection], WHOLE)):
+                self.file.note(f"the last row is the total of the others, so it is left out: {total.text[:80]!r}")
+                return total
+        self.file.note(f"the last row is read as data, since it does not equal the sums: {total.text[:80]!r}")
+        return None
+
+    def show_texts(self, guesses: dict[int, Guess], blocks: Iterator[Block] | None = None) -> None:
         """Show each guess the texts of its column, until all have settled on text."""
-        unread = self.file.blocks()
+        unread = blocks or self._blocks()
         while guesses and (block := next(unread, None)):
             parser = _BlockParser(self.file, {place: Wanted(Form.VALUES, self.columns[place]) for place in guesses})
             if self._is_regular(block) and parser.arrow and (texts := parser.arrow.texts(block.data)):
@@ -172,6 +218,25 @@ class CsvTable(SharingTable):
                 self._regular[key] = True
                 _note_multiline(self.file)
         return self._regular[key]
+
+
+def _count_rows(tables: Sequence[CsvTable]) -> bool:
+    """Return whether the first column is 0, 1, 2, ... or 1, 2, 3, ... in each file, or through all of them."""
+    expected = 0
+    for table in tables:
+        starts = {0, 1, expected}
+        for batch in table.read({0: Wanted(Form.IDS, table.columns[0])}):
+            numbers = batch.ids[0].numbers
+            if batch.count:
+                if numbers is None:
+                    return False
+                firsts = numbers - (np.arange(batch.count) if batch.positions is None else batch.positions)
+                if firsts.min() != firsts.max() or int(firsts[0]) not in starts:
+                    return False
+                starts = {int(firsts[0])}
+            starts = {start + batch.count + len(batch.malformed) for start in starts}
+        expected = max(starts)
+    return True
 
 
 class _BlockParser:
@@ -214,7 +279,10 @@ class _BlockParser:
         columns: dict[int, list[Any]] = {place: [] for place in self._selection}
         positions: list[int] = []
         is_all_utf8 = is_utf8(block.data)
-        for position, record in enumerate(records(decoded(block.data), self._file.dialect, block.line)):
+        whole = decoded(block.data)
+        for position, record in enumerate(records(whole, self._file.dialect, block.line)):
+            if not record.error and (record.end < len(whole) or whole.endswith("\n")):  # or the file may be cut off
+                self._complete(record)
             if "\n" in record.text:
                 _note_multiline(self._file)
             if fault := self._fault_of(record, is_all_utf8):
@@ -238,6 +306,13 @@ class _BlockParser:
             else:
                 batch.values[place] = lift(cells)
         return batch
+
+    def _complete(self, record: Record) -> None:
+        """Give a short row its missing values. Where no field may span lines, it may be the rest of one that does."""
+        lacking = len(self._file.columns) - len(record.fields)
+        if lacking > 0 and self._file.dialect.multiline:
+            self._file.note("some rows have fewer fields than the header; the others are missing values")
+            record.fields.extend([None] * lacking)
 
     def _fault_of(self, record: Record, is_all_utf8: bool) -> str | None:
         """Return why a record is no row of this file."""

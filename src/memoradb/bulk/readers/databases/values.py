@@ -1,6 +1,6 @@
 """Convert the cells that a driver gives to columns. What a value becomes does not depend on the other rows.
 
-Decimals are converted as in Parquet. JSON, and any other value that no property can hold, becomes its text.
+A JSON object, and any other value that no property can hold, becomes its text.
 """
 
 from __future__ import annotations
@@ -8,9 +8,10 @@ from __future__ import annotations
 import datetime
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from decimal import Decimal
+from functools import partial
 from itertools import repeat
 from operator import is_
 from types import NoneType
@@ -24,8 +25,10 @@ from memoradb.core.semantics import check_storable
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.text_column import TextColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+from memoradb.memql.host_values import fits_float
 from memoradb.memql.parameters import normalise
 
+from ...values.ids import id_text
 from ...values.text_values import parser_of
 from .snapshot import Encoded
 
@@ -54,6 +57,8 @@ def column_of(cells: list[Any], encoded: Encoded | None = None) -> Column:
     >>> [str(value) for value in column_of(["2024-02-29", "soon", None], "datetime").values()]
     ['2024-02-29T00:00', 'soon', 'None']
     """
+    if convert := _CONVERSIONS.get(encoded):
+        return lift(list(map(partial(_converted, convert), cells)))
     if encoded == "boolean":
         return lift(list(map(_BOOLEANS.get, cells, cells)))
     types = set(map(type, cells))
@@ -62,7 +67,7 @@ def column_of(cells: list[Any], encoded: Encoded | None = None) -> Column:
     if encoded is not None:
         if types <= _TEXTS and (column := _usual_temporals(cells, encoded)) is not None:
             return column
-        return lift([_temporal(cell, encoded) for cell in cells])
+        return lift([_converted(partial(_temporal, encoded=encoded), cell) for cell in cells])
     with suppress(OverflowError, MemoraDBError):  # an unsigned integer may exceed 63 bits
         if types <= _PLAIN:
             return lift(cells)
@@ -73,9 +78,72 @@ def column_of(cells: list[Any], encoded: Encoded | None = None) -> Column:
 
 def nested_column_of(cells: list[Any], encoded: Encoded | None) -> Column:
     """Convert the cells of a column that holds keys. Lists and maps stay, since their text could pass for a key."""
+    if encoded == "json":
+        cells, encoded = [cell and _parsed_json(cell) for cell in cells], None
     if {list, dict}.isdisjoint(map(type, cells)):
         return column_of(cells, encoded)
-    return ListColumn(list(map(_tree, cells)))
+    convert = _CONVERSIONS.get(encoded)
+    return ListColumn(list(map(partial(_converted, convert) if convert else _tree, cells)))
+
+
+def _converted(convert: Callable[[Any], Value], cell: Any) -> Value:
+    """Convert a cell, or each item if it is an array."""
+    if type(cell) is list:
+        items = [_converted(convert, item) for item in cell]
+        with suppress(MemoraDBError):
+            check_storable(items)
+            return items
+        return _value(cell)
+    return None if cell is None else convert(cell)
+
+
+def _parsed_json(text: str) -> Any:
+    """Parse JSON, unless that would round one of its numbers."""
+
+    def exactly(digits: str) -> float:
+        if not fits_float(Decimal(digits)):
+            raise ValueError(digits)
+        return float(digits)
+
+    with suppress(ValueError, RecursionError):
+        return json.loads(text, parse_float=exactly)
+    return text
+
+
+def _json(text: str) -> Value:
+    """Return the scalar or the list that JSON stands for, or else its text as the database has it."""
+    if text.lstrip().startswith("{"):
+        return text
+    tree = _parsed_json(text)
+    value = _value(tree)
+    return text if type(tree) is list and type(value) is str else value
+
+
+def _time_of_day(span: datetime.timedelta) -> Value:
+    return normalise((datetime.datetime.min + span).time())
+
+
+def _in_utc(moment: datetime.datetime | str) -> Value:
+    """MySQL's zero date comes as text."""
+    return moment if isinstance(moment, str) else normalise(moment.replace(tzinfo=datetime.UTC))
+
+
+_DURATION: Final = parser_of("duration", {})
+
+
+def _duration(text: str) -> Value:
+    with suppress(MemoraDBError, ValueError):  # it may be `infinity`
+        return _DURATION(text)
+    return text
+
+
+_CONVERSIONS: Final[dict[Encoded | None, Callable[[Any], Value]]] = {
+    "duration": _duration,
+    "time": _time_of_day,
+    "utc": _in_utc,
+    "json": _json,
+    "digits": id_text,
+}
 
 
 def joined(pieces: Sequence[Column]) -> Column:
@@ -127,7 +195,9 @@ def _temporal(cell: Any, encoded: str) -> Value:
 
 def _fraction(cell: Any) -> Value:
     """Make a whole number a float like its neighbours, since MemQL would round its quotients down."""
-    value = _value(cell)
+    if type(cell) is list:
+        return _converted(_fraction, cell)
+    value = float(cell) if isinstance(cell, Decimal) and cell.is_finite() and abs(cell) > INTEGER_MAX else _value(cell)
     return float(value) if type(value) is int and abs(value) <= _EXACT_MAX else value
 
 

@@ -6,10 +6,10 @@ import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import chain, islice
+from itertools import chain, compress, islice, repeat
 from typing import Any, Final
 
-from memoradb.core.columns import Column, lift
+from memoradb.core.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.values import Value
 
@@ -24,7 +24,7 @@ from ...values.columns import key_fault, named
 from ...values.flattening import Note, flat_object
 from ...values.ids import Keys
 from ...values.options import ValueOptions
-from ...values.type_guesses import NULL_MARKERS, Guess, see_null
+from ...values.type_guesses import NULL_MARKERS, Guess, marks_note, see_null
 from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table
 from .files import Records, read_records, read_tables
 from .records import BadRecord, Record, bad_row, column_runs, parsed, properties_of, rejected
@@ -151,7 +151,9 @@ class JsonTable(SharingTable):
             describe = partial(bad_row, self.file, objects.lines[first:stop])
             batch = Batch(stop - first, describe, size if stop == len(objects.rows) else 0)
             batch.malformed = [] if first else objects.bad
-            batch.unlisted = {name: column for name, column in found.items() if name not in listed}
+            batch.unlisted = {
+                name: self._without_marks(name, column) for name, column in found.items() if name not in listed
+            }
             for place, wanted in selection.items():
                 column = found.get(self.columns[place])
                 if column is None and wanted.form is Form.VALUES:
@@ -162,8 +164,32 @@ class JsonTable(SharingTable):
                 elif wanted.form is Form.NAMES:
                     batch.names[place] = choice_of([names_in_cell(cell, wanted.separator) for cell in column.values()])
                 else:
-                    batch.values[place] = column
+                    batch.values[place] = (
+                        column if wanted.is_compared else self._without_marks(self.columns[place], column)
+                    )
             yield batch
+
+    def _without_marks(self, name: str, column: Column) -> Column:
+        """Make missing values of marks such as NA, in a member whose other values are all numbers."""
+        if not isinstance(column, ListColumn) or self._options.guess_types is False:
+            return column
+        texts = compress(column.items, map(isinstance, column.items, repeat(str)))
+        if next(texts, None) not in NULL_MARKERS or name not in self._numeric:
+            return column
+        self._note(marks_note(name, NULL_MARKERS.intersection(column.items)))
+        return lift([None if type(value) is str else value for value in column.items])
+
+    @cached_property
+    def _numeric(self) -> set[str]:
+        """The members that have numbers, and nothing else but marks. Only a table with a mark is read for this."""
+        numeric: set[str] = set()
+        others: set[str] = set()
+        for part in self._records():
+            for row in self._flatten(parsed(part), lambda _: None).rows:
+                for name, value in row.items():
+                    if value is not None and not (type(value) is str and value in NULL_MARKERS):
+                        (numeric if type(value) in (int, float) else others).add(name)
+        return numeric - others
 
     @cached_property
     def _preview(self) -> list[Records]:
@@ -214,7 +240,7 @@ def _keys(column: Column) -> Keys:
 
 
 def _possible_nulls(records: list[dict[str, Any]], options: ValueOptions) -> Iterator[str]:
-    """Yield a note for each member with a text such as NULL among its numbers or dates, as for a column of CSV."""
+    """Yield a note for each member with a text such as `unknown` among its numbers or dates, as for a column of CSV."""
     for name in islice(dict.fromkeys(chain.from_iterable(records)), _MEMBERS_MAX):
         values = [options.cleaned(record.get(name)) for record in records]
         types = set(map(type, values))
@@ -224,9 +250,7 @@ def _possible_nulls(records: list[dict[str, Any]], options: ValueOptions) -> Ite
         guess = Guess()
         guess.see(str(value) for value in values if type(value) in (str, int, float))
         if text := guess.possible_null:
-            # ``conversion`` names the option for a usual marker.
-            ending = " among numbers or dates" if text in NULL_MARKERS else f"; {see_null()}"
-            yield f"`{name}` has the text {text[:40]!r}{ending}"
+            yield f"`{name}` has the text {text[:40]!r}; {see_null()}"
 
 
 def _conversions(record: dict[str, Any], options: ValueOptions) -> list[str]:
