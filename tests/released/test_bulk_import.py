@@ -78,8 +78,10 @@ def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
     for store in stores:
         with memoradb.open(store, durability="relaxed") as db:
             before = content(db)
-            try:
+            if REPORTS in links and form != "database":  # one reading of the table now serves both links
+                with pytest.raises(ConfigurationError, match="earlier release"):
+                    db.import_plan("plan.toml", resume=True)
+                assert content(db) == before
+            else:
                 db.import_plan("plan.toml", resume=True)
                 assert content(db) == expected
-            except ConfigurationError as error:
-                assert REPORTS in links and "earlier release" in error.message and content(db) == before

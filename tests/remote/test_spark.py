@@ -17,8 +17,8 @@ from memoradb.fuzz import campaign
 from memoradb.memql.lower.schema import Schema
 from memoradb.memql.lower.statement import lower
 from memoradb.remote.spark import Spark
-from tests.bulk.open_tables.incomplete import check_rows_without_both_ends
 from tests.bulk.files.versioned.written import Delta, Iceberg, rows_in, rows_of, with_history
+from tests.bulk.open_tables.incomplete import check_rows_without_both_ends
 from tests.campaigns import SOAK_SCALE, SOAK_SEED
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios

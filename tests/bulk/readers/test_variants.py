@@ -117,9 +117,13 @@ def test_a_short_row_that_ends_the_file_without_a_line_end_was_cut_off(db, reade
         db.import_csv(nodes="t.csv")
 
 
-@pytest.mark.parametrize(("index", "is_kept"), [([0, 1, 2], False), ([2021, 2022, 2024], True)])
+@pytest.mark.parametrize(
+    ("index", "is_kept"), [([0, 1, 2], False), ([2021, 2022, 2024], True), (range(2021, 2024), True)]
+)
 def test_an_unnamed_index_in_parquet_goes_only_if_it_counts_the_rows(db, index, is_kept):
-    pytest.importorskip("pandas").DataFrame({"n": [5, 6, 7]}, index).to_parquet("t.parquet", index=True)
+    pytest.importorskip("pandas").DataFrame({"n": [5, 6, 7]}, index).to_parquet(
+        "t.parquet", index=None if is_kept else True
+    )
     db.import_tables(nodes="t.parquet")
     assert [len(row) for row in properties(db)] == [1 + is_kept] * 3
 

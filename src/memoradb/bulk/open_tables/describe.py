@@ -23,9 +23,8 @@ from ..hints import counted_rows
 from ..mapping.header import parse_headers, without_rereads
 from ..planning.drafts import Draft, draft_of
 from ..planning.links import Links, link
-from ..readers.arrow.parquet import ParquetParts
+from ..readers.arrow.parquet import PANDAS_INDEX, ParquetParts
 from ..readers.arrow.partitions import partition_values, with_constants
-from ..readers.arrow.reader import PANDAS_INDEX
 from ..readers.arrow.tables import Derived
 from ..values.ids import ANY_SPACE
 from .foreign_table import ForeignTable, Origin

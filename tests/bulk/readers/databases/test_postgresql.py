@@ -327,6 +327,11 @@ def test_rows_that_a_policy_hides_are_an_error_unless_that_is_accepted(db, conne
     connection.execute("CREATE TABLE a_secret (id integer)")
     with pytest.raises(ArgumentError, match=r"`a_secret`.*permission denied"):
         db.import_tables(url)
+    connection.execute(f"ALTER TABLE a_secret ADD ssn text; GRANT SELECT (id) ON a_secret TO {role}")
+    Path("a.toml").write_text(
+        'database = "a.db"\nnodes = [{label = "A", table = "a_secret", key = "id", columns = []}]'
+    )
+    assert db.import_plan("a.toml", database=url).nodes == 0
 
 
 @pytest.mark.parametrize("first_elsewhere", [1, 10])

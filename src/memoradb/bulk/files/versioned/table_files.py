@@ -69,7 +69,7 @@ class TableFile(str):
             return array
         if pyarrow.types.is_struct(kind):
             members = zip(map(_field_id, kind), array.flatten(), strict=True)
-            kept = {names[id]: self.with_current_members(member) for id, member in members if id in names}
+            kept = {names[id]: self.with_current_members(member) for id, member in members if id and id in names}
             return pyarrow.StructArray.from_arrays([*kept.values()], [*kept], mask=array.is_null())
         is_map = pyarrow.types.is_map(kind)
         children = map(self.with_current_members, array.values.flatten() if is_map else [array.values])

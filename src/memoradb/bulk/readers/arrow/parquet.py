@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     import pyarrow
 
 MAGIC: Final = b"PAR1"
+PANDAS_INDEX: Final = "__index_level_0__"
+"""What pandas calls an index without a name."""
 
 _SERIAL: Final = re.compile(rb"(\x15\x04\x25[\x00\x02]\x18.[^\x00]*?\x25)\x2c\x00", re.DOTALL)
 """In Thrift: an INT64 column, its repetition and name, and converted type 22, which Kuzu invented for SERIAL."""
@@ -54,14 +56,16 @@ class ParquetParts(TableParts):
                 schema, leaves = file.schema_arrow, list(file.schema)
         if self.table_file is None and _is_of_iceberg(where, schema):
             raise unsupported(os.path.dirname(where), "data files of Iceberg whose metadata lies elsewhere")
-        current = self.table_file.current_columns(schema) if self.table_file else {name: name for name in schema.names}
+        current: dict[str, str] = {name: name for name in schema.names}
+        if self.table_file:
+            current = self.table_file.current_columns(schema)
         self.stored_names = {name: stored for stored, name in current.items()}
         """The name that the file has for each column."""
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
         self.uuids = [current.get(leaf.path, leaf.path) for leaf in leaves if str(leaf.logical_type).upper() == "UUID"]
         """The paths of the columns that have Parquet's type for UUIDs."""
-        stored_int96 = (leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96")
-        self.int96 = [current.get(name, name) for name in stored_int96]
+        stored_int96: Iterator[str] = (leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96")
+        self.int96: list[str] = [current.get(name, name) for name in stored_int96]
         """The columns with Spark's old kind of timestamp, which does not say that it is in UTC."""
         rows = self._metadata.num_rows
         pandas = {} if self.table_file else schema.pandas_metadata or {}
@@ -69,10 +73,11 @@ class ParquetParts(TableParts):
         self._periods = {name: kinds[name] for name in schema.names if kinds.get(name, "").startswith("period[")}
         # pandas stores an index of evenly spaced integers, such as ids, only as metadata.
         self._ranges = {
-            str(index["name"]): numbers
+            str(PANDAS_INDEX if index["name"] is None else index["name"]): numbers
             for index in pandas.get("index_columns", ())
-            if isinstance(index, dict) and index["name"] not in (None, *schema.names)
+            if isinstance(index, dict) and index["name"] not in schema.names
             if len(numbers := range(index["start"], index["stop"], index["step"])) == rows
+            if index["name"] is not None or (rows and numbers not in (range(rows), range(1, rows + 1)))
         }
         self.restored = {*self._periods, *self._ranges}
         """The columns that need pandas' metadata."""
@@ -93,7 +98,8 @@ class ParquetParts(TableParts):
 
     def columns(self, names: list[str]) -> Iterator[Any]:
         with opening(self.where, "Parquet"):
-            yield from self.stored_columns(names, tables.PART_ROWS)
+            is_stored = self.restored.isdisjoint(names)
+            yield from self.stored_columns(names, tables.PART_ROWS) if is_stored else super().columns(names)
 
     def _read(self, rows: int, int96_unit: str, names: list[str] | None = None) -> Iterator[Any]:
         try:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 
@@ -32,11 +32,9 @@ from ...values.typed_json import loads
 from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from . import tables
 from .ipc import ArrowParts
-from .parquet import MAGIC, ParquetParts
+from .parquet import MAGIC, PANDAS_INDEX, ParquetParts
 from .partitions import completed
 from .tables import Chained, Derived, TableParts, empty_batch
-
-PANDAS_INDEX: Final = "__index_level_0__"
 
 
 def table_at(path: Any) -> TableParts:
@@ -80,7 +78,10 @@ class ArrowReader(Reader):
 def _count_rows(opened: Sequence[TableParts]) -> bool:
     """Return whether the unnamed index of pandas is 0, 1, 2, ... or 1, 2, 3, ... in each table, or through all."""
     expected = 0
-    for table in (table for table in opened if PANDAS_INDEX in table.names):
+    for table in opened:
+        if PANDAS_INDEX not in table.names:
+            expected = table.rows
+            continue
         starts = {0, 1, expected}
         for batch in table.columns([PANDAS_INDEX]):
             numbers = Keys.of_arrow(batch[PANDAS_INDEX]).numbers if batch[PANDAS_INDEX].type == "int64" else None

@@ -105,7 +105,7 @@ class AlchemySnapshot:
         """Return a value in a form that is compared without a collation, or None if there is none."""
         return None
 
-    def _rows_at_once(self, table: str) -> int:
+    def _rows_at_once(self, table: str, columns: Collection[str | Referred]) -> int:
         return STEP_ROWS
 
     def _hint_for(self, error: Any) -> str | None:
@@ -187,7 +187,7 @@ class AlchemySnapshot:
         source = self._source(table, "own")
         selected = (self._selected(table, source, column).label(f"c{number}") for number, column in enumerate(columns))
         with self._explained(table):
-            most = self._rows_at_once(table)
+            most = self._rows_at_once(table, columns)
             result = self._connection.execute(
                 self._select(table, source, *selected).execution_options(stream_results=True, max_row_buffer=1)
             )

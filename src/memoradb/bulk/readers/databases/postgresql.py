@@ -14,7 +14,7 @@ from typing import Any, Final
 from ...values.columns import named
 from .alchemy import AlchemySnapshot
 from .readings import INTEGER, PLAIN, TEXT, Declared, Misfit, Reading, decimal_reading, outside, sqlalchemy
-from .snapshot import Reference, TableSchema
+from .snapshot import Reference, Referred, TableSchema
 
 _FETCH_BYTES_MAX: Final = 1 << 23
 """What one fetch may take if all its rows are as large as the table's largest."""
@@ -141,7 +141,6 @@ class PostgresSnapshot(AlchemySnapshot):
         self._remainders: dict[str, str] = {}
         """The parent of each table that we make of its children in other schemas, since their keys repeat."""
         self._chosen: Collection[str] = ()
-        self._fetch_rows: dict[str, int] = {}
         super().__init__(url)
         self._chosen = self.tables
 
@@ -153,8 +152,8 @@ class PostgresSnapshot(AlchemySnapshot):
         if getattr(error, "sqlstate", None) != _INSUFFICIENT_PRIVILEGE:
             return None
         return (
-            "Use a role that may read all rows, or a plan that names only the other tables. To accept the rows that "
-            "a policy of row security shows, add ?options=-crow_security=on to the URL."
+            "Use a role that may read all rows, or write a plan that names only what it may read. If a policy of "
+            "row security hides rows and you accept that, add ?options=-crow_security=on to the URL."
         )
 
     # --- tables
@@ -168,6 +167,8 @@ class PostgresSnapshot(AlchemySnapshot):
             self.notes.append(f"left out the schemas {named(others)}; {way}")
         self._find_families()
         for name, member in self._family.items():
+            if not all(ward.is_partition for ward in member.wards(self.tables)):
+                self.notes.append(f"`{name}` has the rows of its children in other schemas, without their own columns")
             if self._repeats_keys(member):
                 self._remainders[f"{name} children"] = name
         self.tables += self._remainders
@@ -271,19 +272,17 @@ class PostgresSnapshot(AlchemySnapshot):
     def _exactly(self, value: Any) -> Any:
         return _AS_TEXT(value).collate("C")
 
-    def _rows_at_once(self, table: str) -> int:
+    def _rows_at_once(self, table: str, columns: Collection[str | Referred]) -> int:
         """A fetch costs a round trip, so it takes as many rows as are certain to fit."""
-        if table not in self._fetch_rows:
-            source, func = self._source(table, "own"), sqlalchemy.func
-            sizes: list[Any] = []
-            for name, (type, reading, is_array) in self._columns[table].items():
-                if type in _MEASURED and not is_array:
-                    sizes.append(func.max(func.octet_length(source.c[name])))
-                elif is_array or reading.is_text:
-                    sizes.append(func.max(func.pg_column_size(source.c[name])))
-            largest = self._connection.execute(self._select(table, source, *sizes)).one() if sizes else ()
-            self._fetch_rows[table] = 1 + _FETCH_BYTES_MAX // (1 + sum(filter(None, largest)))
-        return self._fetch_rows[table]
+        source, func = self._source(table, "own"), sqlalchemy.func
+        sizes: list[Any] = []
+        for name, (type, reading, is_array) in self._columns[table].items():
+            if name in columns and type in _MEASURED and not is_array:
+                sizes.append(func.max(func.octet_length(source.c[name])))
+            elif name in columns and (is_array or reading.is_text):
+                sizes.append(func.max(func.pg_column_size(source.c[name])))
+        largest = self._connection.execute(self._select(table, source, *sizes)).one() if sizes else ()
+        return 1 + _FETCH_BYTES_MAX // (1 + sum(filter(None, largest)))
 
 
 def _stored_in(members: Collection[_Member]) -> Any:
