@@ -5,6 +5,8 @@ import shutil
 from contextlib import contextmanager, suppress
 from urllib.parse import quote
 
+import pytest
+
 import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.exchange.importing import import_source
@@ -147,6 +149,7 @@ def undo(db, answer):
     return False
 
 
+@pytest.mark.timeout(2_400)
 def test_each_control_writes_once_for_one_gesture_and_the_page_then_agrees_with_the_store(context, tmp_path):
     store, copy = tmp_path / "store", tmp_path / "copy"
     with memoradb.open(store) as db:

@@ -250,5 +250,7 @@ def test_next_follows_an_assistants_answer_and_the_history_speaks_plainly(db, wi
     page.keyboard.type("rd")
     expect(article).to_contain_text("removed it as not to be kept")
     expect(article).not_to_contain_text("→")
+    expect(page.get_by_role("status")).to_contain_text("Removed as not to be kept")
+    expect(page.get_by_role("dialog")).to_have_count(0)
     page.keyboard.press("e")
     expect(page.get_by_role("status")).to_contain_text("Only a memory in use can be corrected.")

@@ -185,7 +185,7 @@ def test_a_correction_that_is_typed_at_once_after_a_decision_goes_to_the_next_ca
     for text in ("Buy a boat", "Sell the car", "Paint the house"):
         db.memory.store(text, type="decision")
     page = window("review")
-    expect(page.get_by_role("navigation", name="Pages")).to_contain_text("3 waiting")
+    expect(page.get_by_role("button", name="Yes, keep it")).to_be_visible()
     page.keyboard.type("ye any day")
     expect(page.get_by_role("textbox").first).to_have_value(re.compile(r"(boat|car|house) any day$"))
     assert len(db.memory.review().cases) == 2

@@ -238,8 +238,8 @@ def test_a_timestamp_that_spark_stores_as_int96_keeps_the_zone_that_delta_declar
 
 def test_a_dropped_table_that_had_cleaned_up_its_metadata_does_not_come_back():
     dropped = Iceberg("people")
-    for number in range(4):
-        dropped.append([number])
+    for _ in range(4):
+        dropped.append([20, 21])
     for file in Path("people/metadata").glob("0000[0-3]-*.json"):
         file.unlink()
     table = Iceberg("people")
