@@ -26,6 +26,7 @@ from memoradb.core.python_columns import python_column
 from memoradb.core.python_values import one_by_one
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant
 from memoradb.core.temporal_columns import KINDS, temporal_column
+from memoradb.exchange.advice import Advice, Step
 from memoradb.memory import results
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation_result import OperationResult
@@ -209,6 +210,7 @@ def error_classes():
 
 def test_every_error_survives_pickling():
     arguments = {"message": "It has failed.", "limit": "SOME_MAX", "value": 3, "horizon": 4, "reason": "BUSY"}
+    arguments["advice"] = Advice(Step.NAME_SPACE)
     kinds = error_classes()
     assert len(kinds) > 60
     for kind in kinds:

@@ -65,7 +65,7 @@ class ParquetParts(TableParts):
         self.uuids = [current.get(leaf.path, leaf.path) for leaf in leaves if str(leaf.logical_type).upper() == "UUID"]
         """The paths of the columns that have Parquet's type for UUIDs."""
         stored_int96: Iterator[str] = (leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96")
-        self.int96: list[str] = [current.get(name, name) for name in stored_int96]
+        self.int96: list[str] = [current[name] for name in stored_int96 if name in current]
         """The columns with Spark's old kind of timestamp, which does not say that it is in UTC."""
         rows = self._metadata.num_rows
         pandas = {} if self.table_file else schema.pandas_metadata or {}
