@@ -142,6 +142,18 @@ def test_long_decimals_make_their_whole_column_text_in_every_part_and_at_every_d
     assert {row["w"] for row in found} == {1.5} and found[-1]["s.x"] == str(LONG[1])
 
 
+def test_a_long_decimal_is_spelled_alike_at_every_depth(db):
+    pyarrow = pytest.importorskip("pyarrow")
+    kind, values = pyarrow.decimal128(38, 18), [LONG[0], Decimal("0.00000001")]
+    columns = {
+        "s": pyarrow.array([None, *({"x": value} for value in values)], pyarrow.struct([("x", kind)])),
+        "l": pyarrow.array([values, None, values], pyarrow.list_(kind)),
+    }
+    db.import_tables(nodes={"T": pyarrow.table(columns).slice(1)})
+    texts = [str(LONG[0]), "0.00000001"]
+    assert properties(db) == [{"s.x": texts[0]}, {"s.x": texts[1], "l": texts}]
+
+
 @pytest.mark.parametrize("way", ["lists", "frame", "stream", "parquet"])
 def test_the_methods_for_one_table_keep_long_decimals_too_and_a_parameter_is_refused(db, way):
     table = pytest.importorskip("pyarrow").table({"v": LONG})

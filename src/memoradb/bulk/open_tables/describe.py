@@ -193,7 +193,7 @@ def _checked_schema(
                 first_id = sum(one.rows for one in relationships)
                 relationships.append(RelationshipTable(id=None, first_id=first_id, **common, **_ends(table, keys)))
             else:
-                nodes.append(NodeTable(id=table.keys[0].id, labels=None, home=None, **common))
+                nodes.append(NodeTable(id=table.stored_id(table.keys[0].id), labels=None, home=None, **common))
     return Schema(tuple(nodes), tuple(relationships))
 
 
@@ -217,7 +217,7 @@ def _ends(table: ForeignTable, nodes: Sequence[Keys]) -> dict[str, Any]:
     fields: dict[str, Any] = {"has_null_ends": any(check.null_rows for check in table.checks.values())}
     for position, (side, ends) in enumerate(zip(("start", "end"), table.keys, strict=True)):
         own = nodes_for(ends, nodes)
-        fields[side] = Id(ends.column, own[0].id.offset, own[0].id.salt)
+        fields[side] = table.stored_id(Id(ends.column, own[0].id.offset, own[0].id.salt))
         labels = {label for check in table.checks.values() for label in check.end_labels[position]}
         if None in labels:
             labels.remove(None)

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
-from memoradb.memql.lower.schema import Column, File
+from memoradb.memql.lower.schema import Column, File, Id
 
 from ..mapping.header import Role
 from ..planning.drafts import Draft
@@ -131,10 +131,15 @@ class ForeignTable:
         used = Counter(stored for names in found.values() for stored in names)
         for name, names in found.items():
             is_key = any(keys.column == name for keys in self.keys)
-            if any(used[stored] > 1 for stored in names) or (is_key and names != [name]):
+            if any(used[stored] > 1 for stored in names) or (is_key and len(names) > 1):
                 fault = f"is stored as `{names[0]}`, and an engine finds a column only by its name"
                 raise _unfit(self._headers[0].at, name, fault)
         return found
+
+    def stored_id(self, id: Id) -> Id:
+        """Return an id with the name that the files have for its column."""
+        (stored,) = self._stored_names[id.column]
+        return replace(id, column=stored)
 
     def _fingerprint(self, origin: Origin) -> str:
         """Return a hash of all that a file's check depends on, apart from the nodes at its ends."""

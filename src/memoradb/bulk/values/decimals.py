@@ -74,19 +74,16 @@ def as_texts(array: Any) -> Any:
     """Return an Arrow array with its long decimals as text, spelled as ids are."""
     import pyarrow
 
-    if pyarrow.types.is_decimal(array.type):
-        return pyarrow.array([None if number is None else id_text(number) for number in array.to_pylist()], "string")
-    return array.cast(_with_texts(array.type))
-
-
-def _with_texts(kind: Any) -> Any:
-    import pyarrow
-
-    types = pyarrow.types
+    kind = array.type
     if not may_be_rounded(kind):
-        return kind
-    if types.is_struct(kind):
-        return pyarrow.struct([member.with_type(_with_texts(member.type)) for member in kind])
-    if types.is_map(kind):
-        return pyarrow.map_(_with_texts(kind.key_type), _with_texts(kind.item_type))
-    return pyarrow.string() if types.is_decimal(kind) else pyarrow.large_list(_with_texts(kind.value_type))
+        return array
+    if pyarrow.types.is_decimal(kind):
+        return pyarrow.array([None if number is None else id_text(number) for number in array.to_pylist()], "string")
+    if pyarrow.types.is_struct(kind):
+        members = [*map(as_texts, array.flatten())]
+        return pyarrow.StructArray.from_arrays(members, [member.name for member in kind], mask=array.is_null())
+    is_map = pyarrow.types.is_map(kind)
+    # A copy starts at offset 0, without which Arrow takes no mask.
+    array = pyarrow.concat_arrays([array if is_map else array.cast(pyarrow.large_list(kind.value_type))])
+    children = map(as_texts, array.values.flatten() if is_map else [array.values])
+    return type(array).from_arrays(array.offsets, *children, mask=array.is_null())

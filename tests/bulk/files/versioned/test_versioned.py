@@ -216,6 +216,18 @@ def test_a_name_that_iceberg_escapes_in_its_files_comes_in_as_it_is(read):
     assert read("people") == rows_of(table) and "home town" in rows_of(table)[0]
 
 
+def test_open_tables_follow_keys_whose_names_iceberg_escapes():
+    catalog, places = Iceberg("people").catalog, {}
+    for name, columns in {"n": {"user no": [1, 2]}, "r": {"from user": [1], "to user": [2]}}.items():
+        table = catalog.create_table(f"test.{name}", pa.table(columns).schema)
+        table.append(pa.table(columns))
+        places[name] = [table.location().removeprefix("file://")]
+    links = Links(("user no",), ("from user",), ("to user",))
+    describe_tables("graph", [("User", places["n"])], [("KNOWS", places["r"])], links)
+    with memoradb.tables("graph") as tables:
+        assert tables.execute("MATCH (a)-->(b) RETURN a.`user no`, b.`user no`").rows == [(1, 2)]
+
+
 def test_the_members_of_a_struct_are_found_by_their_ids():
     table = Iceberg("people").catalog.create_table(
         "test.t", pa.schema({"s": pa.struct({"a b": "int64", "c": "int64"})})

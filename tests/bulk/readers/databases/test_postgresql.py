@@ -365,3 +365,22 @@ def test_a_database_without_an_encoding_is_read_as_utf8(db, port):
         connection.execute("CREATE TABLE t AS SELECT 'Åsa' AS name".encode())
     db.import_tables(url_of(port, "old"))
     assert db.execute("MATCH (n) RETURN n.name").rows == [("Åsa",)]
+
+
+def test_a_key_with_a_period_links_to_each_row_that_it_overlaps(db, connection, url):
+    if connection.info.server_version < 180000:
+        pytest.skip("needs PostgreSQL 18")
+    connection.execute("""
+        CREATE EXTENSION btree_gist;
+        CREATE TABLE price (product integer, valid daterange, PRIMARY KEY (product, valid WITHOUT OVERLAPS));
+        CREATE TABLE offer (
+            id integer PRIMARY KEY, product integer, valid daterange,
+            FOREIGN KEY (product, PERIOD valid) REFERENCES price (product, PERIOD valid)
+        );
+        INSERT INTO price VALUES (1, '[2020-01-01,2021-01-01)'), (1, '[2021-01-01,)'), (2, '[2020-01-01,)');
+        INSERT INTO offer VALUES (1, 1, '[2020-06-01,2021-06-01)'), (2, 2, '[2022-01-01,2023-01-01)'), (3, NULL, NULL);
+    """)
+    joined = "SELECT id, price.valid::text FROM offer JOIN price USING (product) WHERE offer.valid && price.valid"
+    assert db.import_tables(url).relationships == 3
+    found = db.execute("MATCH (o:Offer)-->(p:Price) RETURN o.id, p.valid").rows
+    assert sorted(found) == sorted(connection.execute(joined).fetchall())

@@ -29,6 +29,7 @@ from ...values.ids import Keys
 from ...values.options import ValueOptions
 from ...values.text_values import parser_of, with_dimensions
 from ...values.typed_json import loads
+from ..counters import Numbered, counts_rows
 from ..table import PREVIEW_ROWS, WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from . import tables
 from .ipc import ArrowParts
@@ -64,7 +65,7 @@ class ArrowReader(Reader):
         group = _Group(files[0] if isinstance(files[0], str) else "the table", self.options)
         self._groups.append(group)
         opened = self._open_files(files, group.note_on_first)
-        group.is_counted = _count_rows(opened)
+        group.is_counted = counts_rows(map(_pandas_index, opened))
         return [ArrowTable(table, opened[0].where, group, expectation) for table in opened]
 
     def _open_files(self, files: Sequence[Any], note: Callable[[str], None]) -> list[TableParts]:
@@ -75,21 +76,13 @@ class ArrowReader(Reader):
         return [*(note for group in self._groups for note in group.notes), *super().notes]
 
 
-def _count_rows(opened: Sequence[TableParts]) -> bool:
-    """Return whether the unnamed index of pandas is 0, 1, 2, ... or 1, 2, 3, ... in each table, or through all."""
-    expected = 0
-    for table in opened:
-        if PANDAS_INDEX not in table.names:
-            expected = table.rows
-            continue
-        starts = {0, 1, expected}
-        for batch in table.columns([PANDAS_INDEX]):
-            numbers = Keys.of_arrow(batch[PANDAS_INDEX]).numbers if batch[PANDAS_INDEX].type == "int64" else None
-            if numbers is None or numbers[0] not in starts or (np.diff(numbers) != 1).any():
-                return False
-            expected = int(numbers[-1]) + 1
-            starts = {expected}
-    return True
+def _pandas_index(table: TableParts) -> Iterator[Numbered]:
+    if PANDAS_INDEX not in table.names:  # pandas stores none that counts from 0
+        yield Numbered(np.zeros(1, np.int64), table.rows)
+        return
+    for batch in table.columns([PANDAS_INDEX]):
+        index = batch[PANDAS_INDEX]
+        yield Numbered(Keys.of_arrow(index).numbers if index.type == "int64" else None, len(index))
 
 
 class _Group:

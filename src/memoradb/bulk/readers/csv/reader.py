@@ -30,6 +30,7 @@ from ...values.column_types import ColumnType, why_unparsable
 from ...values.ids import Keys
 from ...values.options import ValueOptions
 from ...values.type_guesses import Guess, guessed_note, marks_note
+from ..counters import Numbered, counts_rows
 from ..table import WHOLE, Batch, Expectation, Form, Reader, Scan, Selection, SharingTable, Table, Wanted
 from .layout import CsvFile, decoded, is_utf8
 from .options import CsvOptions
@@ -53,7 +54,7 @@ class CsvReader(Reader):
         first = CsvFile(files[0], self._options, self.note, None, expectation.find_no_header)
         others = [CsvFile(path, self._options, self.note, first) for path in files[1:]]
         tables = [CsvTable(file, first, self.note) for file in (first, *others)]
-        is_counted = not first.columns[0] and _count_rows(tables)
+        is_counted = not first.columns[0] and counts_rows(map(_first_column, tables))
         for table in tables:
             table.name_columns(first, is_counted)
         return [*tables]
@@ -220,23 +221,10 @@ class CsvTable(SharingTable):
         return self._regular[key]
 
 
-def _count_rows(tables: Sequence[CsvTable]) -> bool:
-    """Return whether the first column is 0, 1, 2, ... or 1, 2, 3, ... in each file, or through all of them."""
-    expected = 0
-    for table in tables:
-        starts = {0, 1, expected}
-        for batch in table.read({0: Wanted(Form.IDS, table.columns[0])}):
-            numbers = batch.ids[0].numbers
-            if batch.count:
-                if numbers is None:
-                    return False
-                firsts = numbers - (np.arange(batch.count) if batch.positions is None else batch.positions)
-                if firsts.min() != firsts.max() or int(firsts[0]) not in starts:
-                    return False
-                starts = {int(firsts[0])}
-            starts = {start + batch.count + len(batch.malformed) for start in starts}
-        expected = max(starts)
-    return True
+def _first_column(table: CsvTable) -> Iterator[Numbered]:
+    for batch in table.read({0: Wanted(Form.IDS, table.columns[0])}):
+        numbers = batch.ids[0].numbers if batch.count else np.zeros(0, np.int64)
+        yield Numbered(numbers, batch.count + len(batch.malformed), batch.positions)
 
 
 class _BlockParser:

@@ -2,6 +2,8 @@
 
 A table's ``SELECT`` also gives the rows of its partitions and of the tables that inherit from it. Each such row is read
 once: with its own table if that is imported, and otherwise with its parent.
+
+A foreign key with a ``PERIOD`` may name several rows, so the pairs of its join are offered as a table of their own.
 """
 
 from __future__ import annotations
@@ -34,6 +36,10 @@ _INHERITANCE: Final = """
     FROM pg_class AS child
     WHERE relkind IN ('r', 'p', 'f') AND (relhassubclass OR oid IN (SELECT inhrelid FROM pg_inherits))
 """
+_WITH_PERIODS: Final = """
+    SELECT DISTINCT relname FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid
+    WHERE contype = 'f' AND to_jsonb(pg_constraint) @> '{"conperiod": true}' AND pg_table_is_visible(conrelid)
+"""
 _OID: Final = "SELECT CAST(quote_ident(:table) AS regclass)::oid"
 _COLUMNS: Final = """
     WITH RECURSIVE resolved (position, name, type, modifier, rules, is_array) AS (
@@ -54,7 +60,8 @@ _FOREIGN_KEYS: Final = """
         array(SELECT attname::text FROM unnest(conkey) WITH ORDINALITY AS key (number, position)
               JOIN pg_attribute ON attrelid = conrelid AND attnum = number ORDER BY position),
         array(SELECT attname::text FROM unnest(confkey) WITH ORDINALITY AS key (number, position)
-              JOIN pg_attribute ON attrelid = confrelid AND attnum = number ORDER BY position)
+              JOIN pg_attribute ON attrelid = confrelid AND attnum = number ORDER BY position),
+        to_jsonb(pg_constraint) @> '{"conperiod": true}'  -- the column is new in version 18
     FROM pg_constraint JOIN pg_class ON pg_class.oid = confrelid
     WHERE contype = 'f' AND conparentid = 0 AND conrelid = ANY(CAST(:tables AS oid[])) ORDER BY conname
 """
@@ -133,6 +140,31 @@ class _Member:
         return [one for one in dict.fromkeys(self.descendants()) if one not in taken]
 
 
+@dataclass(frozen=True)
+class _Overlaps:
+    """The pairs of rows that a foreign key with a period joins. Each side is the key of a table."""
+
+    reference: Reference
+    sides: tuple[Reference, Reference]
+
+    @staticmethod
+    def of(table: str, key: tuple[str, ...], reference: Reference) -> _Overlaps:
+        start = Reference(tuple(f"from {column}" for column in key), table, key)
+        end = replace(reference, columns=tuple(f"to {column}" for column in reference.target_columns))
+        return _Overlaps(reference, (start, end))
+
+    def joined(self, source: Any, target: Any) -> Any:
+        """Return the statement that gives the pairs."""
+        pairs = zip(self.reference.columns, self.reference.target_columns, strict=True)
+        *others, (ours, theirs) = ((source.c[own], target.c[other]) for own, other in pairs)
+        selected = (
+            table.c[column].label(name)
+            for table, side in zip((source, target), self.sides, strict=True)
+            for name, column in zip(side.columns, side.target_columns, strict=True)
+        )
+        return sqlalchemy.select(*selected).where(ours.op("&&")(theirs), *(own == other for own, other in others))
+
+
 class PostgresSnapshot(AlchemySnapshot):
     """The ``Snapshot`` of a database in PostgreSQL."""
 
@@ -140,6 +172,7 @@ class PostgresSnapshot(AlchemySnapshot):
         self._family: dict[str, _Member] = {}
         self._remainders: dict[str, str] = {}
         """The parent of each table that we make of its children in other schemas, since their keys repeat."""
+        self._overlaps: dict[str, _Overlaps] = {}
         self._chosen: Collection[str] = ()
         super().__init__(url)
         self._chosen = self.tables
@@ -171,7 +204,28 @@ class PostgresSnapshot(AlchemySnapshot):
                 self.notes.append(f"`{name}` has the rows of its children in other schemas, without their own columns")
             if self._repeats_keys(member):
                 self._remainders[f"{name} children"] = name
-        self.tables += self._remainders
+        self._find_overlaps()
+        self.tables += (*self._remainders, *self._overlaps)
+
+    def _find_overlaps(self) -> None:
+        for table in sorted(set(self._connection.exec_driver_sql(_WITH_PERIODS).scalars()).intersection(self.tables)):
+            key = self._key(table)
+            for _, target, own, others, has_period in self._foreign_keys([self._oid(table)]):
+                if has_period and key and target in self.tables:
+                    reference = Reference(tuple(own), target, tuple(others))
+                    self._overlaps[f"{table} {' '.join(own[:-1])}"] = _Overlaps.of(table, key, reference)
+                elif has_period:
+                    cause = f"`{target}` is not among the tables" if key else "that table has no primary key"
+                    self.notes.append(f"the foreign key {named(own)} of `{table}` makes no links, since {cause}")
+
+    def _oid(self, table: str) -> int:
+        return self._connection.scalar(sqlalchemy.text(_OID), {"table": table})
+
+    def _key(self, table: str) -> tuple[str, ...]:
+        return tuple(self._inspector.get_pk_constraint(table)["constrained_columns"])
+
+    def _foreign_keys(self, oids: list[int]) -> list[Any]:
+        return self._connection.execute(sqlalchemy.text(_FOREIGN_KEYS), {"tables": oids}).all()
 
     def _find_families(self) -> None:
         rows = self._connection.exec_driver_sql(_INHERITANCE).all()
@@ -189,7 +243,7 @@ class PostgresSnapshot(AlchemySnapshot):
     def _repeats_keys(self, member: _Member) -> bool:
         """Return whether a table's key is not unique among the rows that come with it. Inheritance allows that."""
         wards = member.wards(self.tables)
-        key = self._inspector.get_pk_constraint(member.name)["constrained_columns"]
+        key = self._key(member.name)
         if not key or all(ward.is_partition for ward in wards):
             return False
         source = sqlalchemy.table(member.name, *map(sqlalchemy.column, key))
@@ -203,6 +257,9 @@ class PostgresSnapshot(AlchemySnapshot):
         self._chosen = tables
 
     def _source(self, table: str, alias: str) -> Any:
+        if overlaps := self._overlaps.get(table):
+            start, end = overlaps.sides
+            return overlaps.joined(self._source(start.table, "start"), self._source(end.table, "end")).subquery(alias)
         columns = map(sqlalchemy.column, self._columns[table])
         return sqlalchemy.table(self._remainders.get(table, table), *columns).alias(alias)
 
@@ -221,20 +278,21 @@ class PostgresSnapshot(AlchemySnapshot):
         return statement.where(_stored_in([member, *wards]))
 
     def _constraints(self, table: str) -> TableSchema:
+        if overlaps := self._overlaps.get(table):
+            return TableSchema(table, (), (), overlaps.sides)
         name = self._remainders.get(table, table)
-        key = () if table != name else tuple(self._inspector.get_pk_constraint(name)["constrained_columns"])
+        key = () if table != name else self._key(name)
         if (member := self._family.get(name)) is None:
-            oid = self._connection.scalar(sqlalchemy.text(_OID), {"table": name})
-            member = _Member(oid, name, is_listed=True, is_partition=False)
+            member = _Member(self._oid(name), name, is_listed=True, is_partition=False)
         ancestors = [*([member] if table != name else []), *dict.fromkeys(member.ancestors())]
         relatives = [member, *ancestors, *member.wards(self.tables)]
         # PostgreSQL checks a foreign key in the partitions of its table, but not in the tables that inherit.
         covers_all = table == name and all(child.is_partition for child in member.children)
         columns = self._declared(table).keys()
         references: dict[Reference, None] = {}
-        found = self._connection.execute(sqlalchemy.text(_FOREIGN_KEYS), {"tables": [one.oid for one in relatives]})
-        for owner, target, own, others in sorted(found, key=lambda row: row[0] != member.oid):
-            if columns >= set(own):
+        found = self._foreign_keys([one.oid for one in relatives])
+        for owner, target, own, others, has_period in sorted(found, key=lambda row: row[0] != member.oid):
+            if columns >= set(own) and not has_period:
                 references.setdefault(Reference(tuple(own), target, tuple(others), covers_all and owner == member.oid))
         names = tuple(one.name for one in ancestors if one.is_listed)
         return TableSchema(table, (), key, tuple(references), ancestors=names)
@@ -243,6 +301,13 @@ class PostgresSnapshot(AlchemySnapshot):
 
     def _declared(self, table: str) -> dict[str, Declared]:
         declared: dict[str, Declared] = {}
+        if overlaps := self._overlaps.get(table):
+            for side in overlaps.sides:
+                self.describe(side.table)
+                declared |= zip(
+                    side.columns, map(self._columns[side.table].__getitem__, side.target_columns), strict=True
+                )
+            return declared
         found = self._connection.execute(sqlalchemy.text(_COLUMNS), {"table": self._remainders.get(table, table)})
         for name, type, spelled, is_array, is_deterministic, precision, scale in found:
             reading = decimal_reading(precision, scale) if type == "numeric" else _READINGS.get(type, _TEXT)
