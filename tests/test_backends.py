@@ -127,7 +127,7 @@ def test_only_the_holder_has_the_engine(db: Database, mode: str) -> None:
 
 
 def test_columns_load_alike(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.bulk.loading.statement_target.STATEMENT_ROWS", 2)
+    monkeypatch.setattr("memoradb.bulk.loading.statement_graph.STATEMENT_ROWS", 2)
     columns = {"the `name`": ["Lima", "Oslo", "Rome"], "since": [date(1535, 1, 18), None, None]}
     ids = db.import_nodes(["Big city", "Place"], columns, key="the `name`")
     assert db.import_relationships("NEAR", ids, ids[1:] + ids[:1], {"km": np.array([1.5, 2.5, 3.5])}) == 3
@@ -148,12 +148,9 @@ def test_a_load_that_stores_nothing_leaves_no_constraint(db: Database) -> None:
     assert len(db.import_nodes("P", {"id": [1, 1]})) == 2
 
 
-def test_files_are_imported_and_exported_on_the_holders_machine(db: Database, mode: str, tmp_path: Path) -> None:
-    if mode in ("wire", "http"):
-        for use in (db.export_csv, db.import_jsonl, db.backup):
-            with pytest.raises(errors.DatabaseLocked, match="machine"):
-                use(tmp_path / "out")
-        return
+def test_files_are_imported_anywhere_and_exported_on_the_holders_machine(
+    db: Database, mode: str, tmp_path: Path
+) -> None:
     arrow, reports = pytest.importorskip("pyarrow"), []
     cities = arrow.table({"name": ["Lima", "Oslo"], "since": [date(1535, 1, 18), None]})
     assert db.import_parquet(cities, label="City", key="name", progress=lambda *told: reports.append(told)) == 2
@@ -161,10 +158,15 @@ def test_files_are_imported_and_exported_on_the_holders_machine(db: Database, mo
     roads = arrow.table({"a": ["Lima"], "b": ["Oslo"]})
     assert db.import_arrow(roads, type="ROAD", source=("City", "name", "a"), target=("City", "name", "b")) == 1
     assert db.import_csv(nodes={"Town": cities}, key="name").nodes == 2
+    if mode in ("wire", "http"):
+        for use in (db.export_csv, db.backup):
+            with pytest.raises(errors.DatabaseLocked, match="machine"):
+                use(tmp_path / "out")
+        return
     query = "MATCH (t:Town {since: $day}) RETURN t"
     written = db.export_csv(str(tmp_path / "out"), query=query, parameters={"day": date(1535, 1, 18)})
     assert written == Exported(1, 0, ("nodes-Town.csv",))
-    assert db.import_csv(tmp_path / "out") == Imported(1, 0)
+    assert db.import_csv(tmp_path / "out", append=True) == Imported(1, 0)
     with pytest.raises(errors.ArgumentError):
         db.import_jsonl([tmp_path / "missing.jsonl"])
 

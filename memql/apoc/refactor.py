@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from msgspec.structs import replace
+
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import paced
 from memoradb.core.semantics import in_list, matches
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Direction, Element, IndexDefinition
 
 from ..exec.runtime.context import Context
 from ..functions.graph import check_live, end_of, properties_of
@@ -311,21 +314,40 @@ def _rename(name: str, element: Element, pattern: str, change: str) -> None:
     @procedure(
         f"refactor.rename.{name}(oldName STRING, newName STRING, elements LIST<{element.value}>?, config MAP?) "
         f"{OUTCOME}, constraints LIST, indexes LIST",
-        "Rename it everywhere, or in some elements. `constraints` and `indexes` still have the old name.",
+        "Rename it everywhere, with the `constraints` and `indexes` that have it. Given some elements, it renames only "
+        "those, and lists what keeps the old name.",
         mode="WRITE",
     )
     def _(context: Context, old: str, new: str, elements: Value = None, _config: Value = None) -> Iterator[Value]:
         source = "UNWIND $elements AS x " if elements else ""
         text = f"{source}MATCH {pattern} {change if old != new else ''} RETURN count(*)"
         names = {"OLD": print_name(label_names(old)[0]), "NEW": print_name(label_names(new)[0])}
+        part = "keys" if "Prop" in name else "labels"
+        affected = [x for x in context.view.indexes() if x.element is element and old in getattr(x, part)]
+        moved = [] if elements or old == new else affected
+        if moved and (error := context.refusal(Action.CHANGE_SCHEMA)):
+            raise error
+        for index in moved:
+            context.writer.drop_index(index.name)
         (count,) = run(context, text.format_map(names), {"elements": resolved(context, elements, element)}).values[0]
-        stale = [
-            x
-            for x in context.view.indexes()
-            if x.element is element and old in (x.keys if "Prop" in name else x.labels)
-        ]
-        listed = ([x.name for x in stale if x.kind.is_constraint is wanted] for wanted in (True, False))
+        for index in moved:
+            context.writer.create_index(_renamed(index, part, old, new), if_not_exists=True)
+        listed = ([x.name for x in affected if x.kind.is_constraint is wanted] for wanted in (True, False))
         yield *outcome([count] if count else [], []), *listed
+
+
+def _renamed(index: IndexDefinition, part: str, old: str, new: str) -> IndexDefinition:
+    """Return an index with another name among its ``labels`` or its ``keys``."""
+
+    def renamed(names: Iterable[str]) -> list[str]:
+        return list(dict.fromkeys(new if name == old else name for name in names))
+
+    options = dict(index.options)
+    if part == "keys" and "partition" in options:
+        (options["partition"],) = renamed([options["partition"]])
+    if part == "keys" and "stored" in options:
+        options["stored"] = renamed(options["stored"])
+    return replace(index, options=tuple(options.items()), **{part: tuple(renamed(getattr(index, part)))})
 
 
 _MOVE: Final = "SET x.{NEW} = x.{OLD} REMOVE x.{OLD}"

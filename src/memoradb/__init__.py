@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from memoradb.backup.sender import BackedUp as BackedUp
     from memoradb.bulk.export.graph_export import Exported as Exported
     from memoradb.bulk.loading.graph_import import Imported as Imported
+    from memoradb.bulk.loading.updating.counts import Updated as Updated
     from memoradb.core.counters import Counters as Counters
     from memoradb.core.errors import *  # noqa: F403
     from memoradb.core.errors import MemoraDBError, QueryWarning
@@ -59,6 +60,7 @@ _HOMES = {
     "Duration": "memoradb.core.temporal",
     "Exported": "memoradb.bulk.export.graph_export",
     "Imported": "memoradb.bulk.loading.graph_import",
+    "Updated": "memoradb.bulk.loading.updating.counts",
     "LocalDateTime": "memoradb.core.temporal",
     "LocalTime": "memoradb.core.temporal",
     "Memory": "memoradb.memory.memory",

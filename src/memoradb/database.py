@@ -7,8 +7,8 @@ which a client never needs. ``memoradb.open`` is in ``sharing.open``.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from copy import deepcopy
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
     from memoradb.sync.api import Sync
 
-    from .bulk.loading.single_table import TableLoad
+    from .bulk.loading.graph import Graph
     from .local import LocalBackend
 
 T = TypeVar("T")
@@ -470,27 +470,35 @@ class Database(Imports, Exports, HasMemory):
         if block_around(self.backend, self._settings) is not None:
             raise cannot_join(what)
 
-    def _check_import(self) -> None:
+    def _graph(self) -> Graph:
+        if self.backend.role:
+            from .bulk.loading.statement_graph import StatementGraph
+
+            return StatementGraph(self._run, self._begin_loading)
+        from .bulk.loading.engine_graph import EngineGraph
+
         self._check_open()
         self.backend.local().check_import()
+        return EngineGraph(self._storage)
 
-    def _upgrade_memories(self) -> None:
-        self.backend.local().repeat_upgrades()
+    def _begin_loading(self, origin: Origin | None) -> Transaction:
+        return Transaction(self.backend, Settings(), Interrupts(), Terms("snapshot", origin=origin))
 
-    def _loader(self) -> TableLoad:
-        from .bulk.loading.single_table import TableLoad
+    @contextmanager
+    def _importing(self, outputs: Sequence[str | os.PathLike[str]]) -> Generator[None]:
+        """Also bring the memories that come in up to date, since an earlier release may have exported them."""
+        from memoradb.storage.opening.directory import refuse_inside
 
         if self.backend.role:
-            from .bulk.loading.statement_target import StatementTarget
-
-            return TableLoad(StatementTarget(self._run, self._begin_loading), self._run)
-        from .bulk.loading.engine_target import EngineTarget
-
-        self._check_import()
-        return TableLoad(EngineTarget(self._storage), self._run)
-
-    def _begin_loading(self) -> Transaction:
-        return Transaction(self.backend, Settings(), Interrupts(), Terms("snapshot"))
+            yield
+            return
+        if (directory := self._storage.path) is not None:
+            for path in outputs:
+                refuse_inside(directory, os.fspath(path), named=self.path)
+        memories = len(self._storage.snapshot().nodes_with_label("Memory"))
+        yield
+        if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
+            self.backend.local().repeat_upgrades()
 
     def _check_open(self) -> None:
         self.backend.check_open()

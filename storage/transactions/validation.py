@@ -29,6 +29,7 @@ from ..graph.bitmaps import below, bitmap_of, contained
 from ..overlay.read_set import IndexReads, Place, ReadSet, index_key, link_keys
 from ..overlay.write_set import WriteSet
 from ..properties.undo import UndoLog
+from ..source_notes import SOURCE_NOTE, another_import
 from ..store.apply import check
 from ..store.constraints import claimed_values
 from ..store.snapshot import Snapshot
@@ -433,6 +434,9 @@ def _check_since(store: GraphStore, transaction: Transaction, changeset: Changes
         raise WriteConflict("Another transaction moved a node between spaces.", hint="Run it again.")
     if (changeset.create_indexes or changeset.drop_indexes) and _schemas_clash(changeset, since):
         raise WriteConflict("Another transaction changed the schema first.", hint="Run the transaction again.")
+    for name, _ in changeset.notes:
+        if name.startswith(SOURCE_NOTE) and base.notes.get(name) != since.head.notes.get(name):
+            raise another_import()
     validate(transaction.overlay.write_set(), transaction.reads, since)
     try:
         check(store, changeset)

@@ -7,8 +7,10 @@ import pytest
 
 from memoradb.bulk.import_options import ImportOptions
 from memoradb.bulk.imports import Imports
+from memoradb.bulk.loading.following import Following
 
-DEFAULTS = {field.name: field.default for field in fields(ImportOptions)}
+DEFAULTS = {field.name: field.default for field in (*fields(ImportOptions), *fields(Following))} | {"name": None}
+del DEFAULTS["following"]
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.exchange.formats import pages
+from memoradb.documents import pages
 from memoradb.exchange.layouts import Layout
 from tests.cli.histories import db, said
 from tests.cli.importing import archive, bring, current, samples, write

@@ -127,6 +127,7 @@ HINTS = {
         {"knows.json": '[{"source": "a", "target": "b"}, {"source": "b", "target": "NULL"}]'},
         r'(--null "NULL") makes',
         [{"id": "a"}, {"id": "b"}],
+        arguments="knows.json --bad-tolerance 1",
     ),
     "ids of an edge list": Hint(
         {"knows.json": '[{"source": "1", "target": "1"}]'},
@@ -158,7 +159,11 @@ HINTS = {
     "spaces": Hint({"t.csv": "a,b\nx, y\n"}, r"(--trim) removes", [{"a": "x", "b": "y"}]),
     "wanted spaces": Hint({"t.csv": "a, b\nx, y\n"}, r"(--no-trim) keeps", [{"a": "x", "b": " y"}]),
     "line breaks": Hint(
-        {"t.csv": 'a,b\nx,y\n"u\nv",w\n'}, r"(--no-multiline-fields)", [0], "MATCH (n {a: 'u\\nv'}) RETURN count(*)"
+        {"t.csv": 'a,b\nx,y\n"u\nv",w\n'},
+        r"(--no-multiline-fields)",
+        [0],
+        "MATCH (n {a: 'u\\nv'}) RETURN count(*)",
+        "t.csv --bad-tolerance 2",
     ),
     "guessed types": Hint({"t.csv": "a\n1\n"}, r"(--no-guess-types) keeps", [{"a": "1"}]),
     "a missing number": Hint(
@@ -190,14 +195,14 @@ HINTS = {
     ),
     "too many bad rows": Hint(
         {"t.csv": "a:int\n1\nx\ny\n"},
-        r"see (--bad-tolerance)",
+        r"add (--bad-tolerance 2)",
         [{"a": 1}],
         arguments="t.csv --bad-tolerance 1",
-        filled=[("$", " 2")],
     ),
 }
-NOT_ADVICE = {"--array-delimiter", "--quote", "--foreign-key", "--resume", "--dry-run", "--save-plan"}
-"""Options that messages name only as having no effect, or that test_resume and test_import_plan follow."""
+OF_UPDATES = {"--update", "--append", "--name", "--keep-missing", "--delete-many", "--delete-links", "--retype"}
+NOT_ADVICE = {"--array-delimiter", "--quote", "--foreign-key", "--bad-rows", "--dry-run", "--save-plan", *OF_UPDATES}
+"""Options that messages name only as having no effect, or that test_import_update and test_import_plan follow."""
 
 
 @pytest.fixture(autouse=True)
@@ -248,7 +253,7 @@ def follow(hint: Hint) -> list[str]:
 def test_following_a_hint_gives_the_graph_that_it_promises(name):
     hint = HINTS[name]
     result, data = run(follow(hint), hint.existing)
-    assert result.exit_code in (0, 3), (result.output, result.exception)
+    assert result.exit_code == 0, (result.output, result.exception)
     assert "no effect" not in result.stderr and "start over" not in result.stderr
     assert column(data, hint.query) == hint.expected
 
@@ -318,6 +323,6 @@ def test_a_column_that_is_not_all_equally_long_lists_of_numbers_gets_no_advice_o
 
 def test_a_value_that_is_no_vector_is_a_bad_row():
     write({"t.csv": 'a,e\nx,"[0.9, 0.0]"\ny,[0.1 0.2 ... 0.3]\nz,\n'})
-    result = memoradb("import", "--data", "d", "t.csv", "--vector", "e")
-    assert result.exit_code == 3 and "t.csv:3: column `e`: NumPy has shortened" in result.stderr
+    result = memoradb("import", "--data", "d", "t.csv", "--vector", "e", "--bad-tolerance", "1")
+    assert result.exit_code == 0 and "t.csv:3: column `e`: NumPy has shortened" in result.stderr
     assert column("d", "MATCH (n) RETURN n.a") == ["x", "z"]

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from memoradb import open as open_database
-from memoradb.exchange.formats import pages
+from memoradb.documents import pages
 from memoradb.exchange.formats.documents import digest
 from memoradb.memql.time_zone import set_zone
 from memoradb.server.app import running

@@ -143,9 +143,20 @@ TRIALS = {
     "--match": ("", "--match People=Old.id"),
     "--bad-rows": ("", "--bad-rows bad.csv"),
     "--bad-tolerance": ("", "--bad-tolerance 0"),
-    "--resume": ("--no-resume", "--resume"),
 }
-"""For each option, two commands that differ only in it. Every trial depends on --data."""
+"""For each option, two commands that differ only in it. Every trial depends on --data, and tolerates bad rows."""
+OF_PLACE = {"--data", "--url", "--token", "--token-file", "--user", "--ca-file"}
+OF_SECOND_RUN = {
+    "--resume",
+    "--append",
+    "--update",
+    "--name",
+    "--keep-missing",
+    "--delete-many",
+    "--delete-links",
+    "--retype",
+}
+"""These do not depend on the format. ``test_import_update`` and ``test_resume`` try them."""
 
 TEXT = {"--delimiter", "--quote", "--multiline-fields", "--skip-lines"}
 LINKS = {"--key", "--from", "--to", "--foreign-key"}
@@ -190,7 +201,7 @@ def _in_scratch(tmp_path, monkeypatch):
 
 def test_the_table_has_every_option_and_format():
     options = {option.opts[0] for option in import_command.params if isinstance(option, click.Option)}
-    assert options == {*TRIALS, "--data"}
+    assert options == {*TRIALS, *OF_PLACE, *OF_SECOND_RUN}
     assert {form for form, _ in INPUTS.values()} == set(FORMATS) == set(file_groups.FORMATS.values())
 
 
@@ -207,11 +218,10 @@ def test_every_option_is_obeyed_or_gets_a_warning(kind, monkeypatch):
         with package.open(None) as db:  # in memory, which makes hundreds of imports quick
             monkeypatch.setattr(bulk, "run", lambda _, *arguments: run_on(db, *arguments))
             db.execute("CREATE (:Old {id: '9'})")
-            for _ in range(2 if "resume" in options else 1):
-                result = memoradb("import", "--data", "data", *sources.split(), *words)
+            result = memoradb("import", "--data", "data", "--bad-tolerance", "1000", *sources.split(), *words)
             has_report = Path("bad.csv").exists()
             graph = content(db), db.execute("SHOW INDEXES YIELD name").rows
-            return Outcome(graph, result.exit_code not in (0, 3), has_report), result.stderr
+            return Outcome(graph, result.exit_code != 0, has_report), result.stderr
 
     assert not run("")[0].has_failed and "no effect" not in run("")[1]
     found, expected = {}, {}
@@ -324,8 +334,6 @@ def test_neo4j_s_switches_for_skipping_expect_bad_rows_within_the_tolerance(swit
 @pytest.mark.parametrize(
     ("word", "way"),
     [
-        ("--skip-bad-relationships=false", "--bad-tolerance 0"),
-        ("--skip-duplicate-nodes=false", "--bad-tolerance 0"),
         ("--overwrite-destination", "a new directory with --data"),
         ("neo4j", "leave it out: --data"),
     ],
@@ -340,7 +348,7 @@ def test_json_suggests_null_for_a_text_among_numbers():
     Path("t.json").write_text('[{"age": 31, "name": "Ana"}, {"age": "none", "name": "none"}]')
     said, _ = imported("t.json")
     assert said.count("--null") == 1 and "`age` has the text 'none'" in said
-    said, rows = imported("t.json", "--null", "none")
+    said, rows = imported("t.json", "--null", "none", "--append")
     assert "--null" not in said and rows[-1] == {}
 
 

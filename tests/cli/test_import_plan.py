@@ -106,12 +106,12 @@ def test_the_files_of_neo4js_data_importer_give_their_labels_and_types():
     assert "1  (:User)-[:COMMENTED_ON]->(:Question)" in memoradb("import", ".").stderr
 
 
-def test_importing_again_appends_and_says_how_to_start_over():
+def test_importing_again_adds_nothing_unless_it_is_asked_to():
     Path("nodes.csv").write_text("Id,Label\n0,Ana\n1,Bo\n")
     Path("edges.csv").write_text("Source,Target\n1,0\n")
-    assert "start over" not in memoradb("import", ".").stderr
-    said = memoradb("import", ".").stderr
-    assert "2 nodes and 1 relationship" in said and "To start over, add --data graph-2.memoradb, or delete" in said
+    assert "imported already" not in memoradb("import", ".").stderr
+    assert "imported already" in memoradb("import", ".").stderr
+    assert "2 nodes and 1 relationship" in memoradb("import", ".", "--append").stderr
     with package.open("graph.memoradb") as db:
         assert db.execute("MATCH (:Nodes)-[:EDGES]->() RETURN count(*)").value() == 2
 
@@ -160,31 +160,32 @@ def test_an_entry_that_is_there_twice_is_refused():
 
 
 @pytest.mark.parametrize("changed", ["plan", "file"])
-def test_an_import_that_has_changed_is_not_resumed(changed):
+def test_a_refused_import_can_be_corrected_and_run_again(changed):
     shop()
-    wrong_type = 'orders.csv", types = {item = "long"}'  # it stops the import halfway, which a bad link does not
+    wrong_type = 'orders.csv", types = {item = "long"}'  # it stops the import halfway
     edit('orders.csv"', wrong_type)
-    strict = ("import", "plan.toml", "--bad-tolerance", "0")
-    assert "the import would stop" in memoradb(*strict, "--dry-run").stdout
-    assert memoradb(*strict).exit_code == 1
+    assert "the import would stop" in memoradb("import", "plan.toml", "--dry-run").stdout
+    assert memoradb("import", "plan.toml").exit_code == 1
     if changed == "plan":
         edit(wrong_type, 'orders.csv"')
     else:
-        Path("Bo's shop/my orders.csv").write_text("item;customer_id\n7;1\n")
-
-    refused = memoradb(*strict, "--resume")
-    assert refused.exit_code == 1 and "--no-resume" in refused.exception.hint
-    warnings = memoradb(*strict).stderr
-    assert "did not finish" in warnings.splitlines()[0] and "they were added again" in warnings
-    assert "already finished" in memoradb(*strict, "--resume").stderr
+        Path("Bo's shop/my orders.csv").write_text("item;customer_id\n7;1\n8;1\n")
+    assert memoradb("import", "plan.toml").exit_code == 0
+    with package.open("graph.memoradb") as db:
+        assert db.execute("MATCH (n:Customers) RETURN count(n)").value() == 1
 
 
-@pytest.mark.parametrize(("answer", "nodes"), [("n", 4), ("y", 8)])
-def test_a_terminal_is_asked_before_a_corrected_plan_doubles_the_nodes(answer, nodes, monkeypatch):
+def test_a_corrected_plan_is_refused_until_it_is_an_update():
     shop()
+    Path("Bo's shop/my orders.csv").write_text("item;customer_id\ntea;1\nrice;1\nsalt;\n")
+    edit('label = "MyOrders"', 'label = "MyOrders", key = "item"')
     memoradb("import", "plan.toml")
     edit("HAS_CUSTOMER", "PLACED_BY")
-    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
-    assert "Import again?" in memoradb("import", "plan.toml", stdin=f"{answer}\n").stderr
+    assert "--update" in memoradb("import", "plan.toml").exception.hint
+    assert (
+        "This would add 2 relationships, delete 2 rel"
+        in memoradb("import", "plan.toml", "--update", "--dry-run").stdout
+    )
+    assert memoradb("import", "plan.toml", "--update").exit_code == 0
     with package.open("graph.memoradb") as db:
-        assert db.execute("MATCH (n) RETURN count(n)").value() == nodes
+        assert db.execute("MATCH ()-[r]->() RETURN type(r), count(*), COUNT { () }").rows == [("PLACED_BY", 2, 4)]

@@ -24,7 +24,7 @@ def load(files, *options):
 
 
 def test_csv_with_bad_rows_left_out_and_said(files):
-    found = load(files, "--bad-rows", files / "bad.csv", "--id-type", "integer")
+    found = load(files, "--bad-rows", files / "bad.csv", "--bad-tolerance", "2", "--id-type", "integer")
     assert found.exit_code == 0
     assert "Imported 2 nodes and 1 relationship; 2 bad rows left out (see " in found.output
     assert " % (nodes)" in found.output and "Importing: 100 % (relationships)" in found.output
@@ -33,22 +33,15 @@ def test_csv_with_bad_rows_left_out_and_said(files):
         assert db.execute("MATCH (a:Person:X)-[:KNOWS]->(b) RETURN a.k, a.age, b.k").rows == [(1, 5, 3)]
 
 
-def test_too_many_bad_rows_end_with_an_error_and_can_be_resumed(files):
-    found = load(files, "--bad-tolerance", "0")
-    assert found.exit_code == 1 and "is not an integer" in str(found.exception)
-    assert load(files, "--resume").exit_code == 3
-    again = load(files, "--resume")
-    assert again.exit_code == 3 and "Imported 2 nodes" in again.output
+def test_no_row_is_left_out_unless_that_is_allowed(files, monkeypatch):
+    monkeypatch.setattr(blocks, "BLOCK_BYTES", 8)
+    for options in ((), ("--bad-rows", files / "bad.csv"), ("--bad-tolerance", "1")):
+        found = load(files, *options)
+        assert found.exit_code == 1 and "2 rows are bad" in str(found.exception)
+        assert "--bad-tolerance 2" in found.exception.hint
+    assert "Imported 2 nodes" in load(files, "--bad-tolerance", "2").output
     with package.open(files / "db") as db:
         assert db.execute("MATCH (n) RETURN count(*)").value() == 2
-
-
-def test_an_interrupted_import_must_be_told_what_to_do(files, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 8)
-    assert load(files, "--bad-tolerance", "1").exit_code == 1
-    found = load(files)
-    assert found.exit_code == 1 and "was interrupted" in str(found.exception)
-    assert load(files, "--no-resume").exit_code == 3
 
 
 @pytest.mark.parametrize(
@@ -88,7 +81,7 @@ def test_nothing_is_exported_into_the_database_itself_which_would_not_open_any_m
 
 
 def test_a_query_chooses_what_is_exported(files):
-    assert load(files).exit_code == 3
+    assert load(files, "--bad-tolerance", "2").exit_code == 0
     query = "MATCH (n) WHERE n.age > $least RETURN n"
     place = files / "g.jsonl"
     found = memoradb("export", "--data", files / "db", place, "--query", query, "--param", "least=1")
@@ -104,7 +97,7 @@ def test_plain_objects_become_nodes_with_a_label(tmp_path):
 
 
 def test_nodes_that_are_there_already_are_matched(files):
-    assert load(files).exit_code == 3
+    assert load(files, "--bad-tolerance", "2").exit_code == 0
     (files / "more.csv").write_text(":START_ID(P),:END_ID(P),:TYPE\n3,1,BACK\n")
     found = memoradb("import", "--data", files / "db", "--relationships", files / "more.csv", "--match", "P=Person.k")
     assert found.exit_code == 0, found.output
@@ -158,11 +151,15 @@ def test_an_export_says_that_it_replaces_a_file_and_touches_no_other(tmp_path: P
 
 
 @pytest.mark.parametrize(
-    ("rows", "options", "status"), [("1\tx\n", (), 3), ("1\tx\n", ("--bad-tolerance", "2"), 0), ("", (), 1)]
+    ("rows", "options", "status"),
+    [("1\tx\n", (), 1), ("1\tx\n", ("--bad-tolerance", "2"), 0), ("", ("--bad-tolerance", "2"), 1)],
 )
 def test_reasons_are_printed_and_the_status_tells(tmp_path, rows, options, status):
     path = tmp_path / "a, b.txt"
     path.write_text("age:int\tname\n34.0\tAna\n5.0\tBo\n" + rows)
     found = memoradb("import", "--data", tmp_path / "db", "--nodes", path, "--delimiter", "tab", *options)
     assert found.exit_code == status
-    assert "'34.0' is not an integer; declare the column as double (and 1 more like it)" in found.output
+    assert (
+        "'34.0' is not an integer; declare the column as double (and 1 more like it)"
+        in f"{found.output}{found.exception}"
+    )

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -11,7 +12,7 @@ from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ConfigurationError
 from tests.bulk.graph_content import content
-from tests.bulk.saved_tables import save, write_plan
+from tests.bulk.saved_tables import DATABASE, save, write_plan
 from tests.released.running import LAST_RELEASE, release_environment
 
 PEOPLE = [{"id": i, "name": f"P{i}", "city_id": i % 5, "boss_id": i // 2} for i in range(60)]
@@ -85,3 +86,21 @@ def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
             else:
                 db.import_plan("plan.toml", resume=True)
                 assert content(db) == expected
+
+
+@pytest.mark.parametrize("form", ["csv", "parquet", "database"])
+def test_what_the_release_has_imported_is_not_doubled_and_a_first_update_adopts_it(form):
+    plan = f"{NODES}foreign_keys = [{LIVES}]"
+    write_plan(form, plan, people=PEOPLE, cities=CITIES)
+    released("-m", "memoradb", "import", "plan.toml", "--data", "old")
+    with memoradb.open("old") as db:
+        with suppress(ConfigurationError):  # nothing tells whether a database has changed since
+            assert db.import_plan("plan.toml").nodes == 0
+        assert content(db) == graph_of_plan()
+        Path(DATABASE).unlink(missing_ok=True)
+        write_plan(form, plan, people=[*PEOPLE[1:], PEOPLE[0] | {"id": 99}], cities=CITIES)
+        with pytest.raises(ConfigurationError, match="update=True"):
+            db.import_plan("plan.toml")
+        assert db.import_plan("plan.toml", update=True) == memoradb.Imported(1, 1, update=memoradb.Updated())
+        db.execute("MATCH (p:Person {id: 0}) DETACH DELETE p")
+        assert content(db) == graph_of_plan()

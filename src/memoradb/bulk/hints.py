@@ -107,9 +107,14 @@ def shell_word(text: str) -> str:
     return text if re.fullmatch(r"[\w./:-]+", text) else quoted(text)
 
 
+def counted(count: int, noun: str) -> str:
+    """Put a number of things into words."""
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
 def counted_rows(count: int) -> str:
     """Put a number of rows into words."""
-    return "1 row" if count == 1 else f"{count:,} rows"
+    return counted(count, "row")
 
 
 def no_effect(given: Use | str, reason: str) -> str:

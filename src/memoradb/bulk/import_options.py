@@ -10,6 +10,7 @@ from typing import Any
 from memoradb.core.errors import ConfigurationError
 
 from .hints import Use, no_effect
+from .loading.following import Following
 from .loading.graph_import import Report
 from .mapping.plan import Settings
 from .planning.links import Links
@@ -26,6 +27,7 @@ class Run:
     bad_tolerance: int
     resume: bool | None
     progress: Report
+    following: Following
     dry_run: bool = False
     save_plan: str | os.PathLike[str] | None = None
     match: Mapping[str, tuple[str, str] | str] | None = None
@@ -67,12 +69,15 @@ class ImportOptions:
     bad_tolerance: int = 0
     resume: bool | None = None
     progress: Report = None
+    following: Following = field(default_factory=Following)
 
     @staticmethod
     def among(arguments: Mapping[str, Any]) -> ImportOptions:
         """Pick the options from the arguments of an import method. Those that it lacks keep their defaults."""
         names = [option.name for option in fields(ImportOptions)]
-        return ImportOptions(**{name: arguments[name] for name in names if name in arguments})
+        return ImportOptions(
+            **{name: arguments[name] for name in names if name in arguments}, following=Following.among(arguments)
+        )
 
     def values(self) -> ValueOptions:
         """Return the options that concern values."""
@@ -102,6 +107,7 @@ class ImportOptions:
             bad_tolerance=self.bad_tolerance,
             resume=self.resume,
             progress=self.progress,
+            following=self.following,
             dry_run=self.dry_run,
             save_plan=self.save_plan,
             match=self.match,
@@ -117,6 +123,7 @@ class ImportOptions:
             texts(list(settings.match)),
             guesses=self.guess_links,
             index=self.index,
+            is_update=self.following.update,
             is_reviewed=self.run().is_dry,
             settings=settings,
         )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
 
@@ -13,13 +13,15 @@ from memoradb.core.local_paths import expanded
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
-    from memoradb.storage.engine import Engine
+    from contextlib import AbstractContextManager
 
     from .files.file_groups import FileGroups
     from .import_options import Run
     from .inputs import Opening
+    from .loading.graph import Graph
     from .loading.graph_import import Imported
     from .loading.single_table import TableLoad
+    from .loading.table_target import Target
     from .readers.arrow.tables import TableParts
     from .running import Input
 
@@ -36,6 +38,9 @@ FILE_ARGUMENTS: Final = frozenset(
     ("path", "table", "directory", "database", "nodes", "relationships", "bad_rows", "save_plan")
 )
 """The arguments of imports and exports that name files."""
+_ONE_TABLE: Final = ("label", "key", "type", "source", "target", "progress")
+_FOLLOWING: Final = ("name", "update", "keep_missing", "delete_many", "delete_links", "retype")
+"""The arguments that make a source of a data frame."""
 
 
 def _from_home(value: Any) -> Any:
@@ -44,11 +49,15 @@ def _from_home(value: Any) -> Any:
         return expanded(value) if os.fspath(value).startswith("~") else value
     if isinstance(value, Mapping):
         return {name: _from_home(group) for name, group in value.items()}
-    return list(map(_from_home, value)) if isinstance(value, (list, tuple)) else value
+    is_group = isinstance(value, list | tuple | Iterator) and not hasattr(value, "__arrow_c_stream__")
+    return list(map(_from_home, value)) if is_group else value
 
 
-def forwarded[Method: Callable[..., Any]](method: Method) -> Method:
-    """Decorate a method that reads or writes files, so that the process with the engine runs it."""
+def forwarded[Method: Callable[..., Any]](method: Method, runs_in_client: bool = False) -> Method:
+    """Decorate a method that reads or writes files, so that the process with the engine runs it.
+
+    A server must open no path that a caller names, so its client refuses the method, unless it ``runs_in_client``.
+    """
 
     @wraps(method)
     def run(self: Any, *arguments: Any, **named: Any) -> Any:
@@ -57,11 +66,16 @@ def forwarded[Method: Callable[..., Any]](method: Method) -> Method:
         self._check_outside_blocks("An import or export")
         _, *bound = signature(method).bind(self, *arguments, **named).arguments.items()
         given = {name: _from_home(value) if name in FILE_ARGUMENTS else value for name, value in bound}
-        if self.backend.role and (done := self.backend.forward(method.__name__, given)) is not None:
+        is_own = not self.backend.role or (runs_in_client and self.backend.role == "connected")
+        if not is_own and (done := self.backend.forward(method.__name__, given)) is not None:
             return done
         return method(self, **given)
 
     return cast("Method", run)
+
+
+def _forwarded_to_holder[Method: Callable[..., Any]](method: Method) -> Method:
+    return forwarded(method, runs_in_client=True)
 
 
 def _committing[Method: Callable[..., Any]](method: Method) -> Method:
@@ -96,36 +110,25 @@ def _reading_files[Method: Callable[..., Any]](method: Method) -> Method:
 class Imports:
     """Mixin that provides the import methods of ``Database``."""
 
-    @property
-    def _storage(self) -> Engine:
-        """The storage engine."""
-        raise NotImplementedError
-
-    @property
-    def path(self) -> str | None:
-        """The data directory."""
-        raise NotImplementedError
-
     def _check_outside_blocks(self, what: str) -> None:
         """Raise an error inside a transaction's block."""
         raise NotImplementedError
 
-    def _check_import(self) -> None:
-        """Raise an error if the database cannot run an import now."""
+    def _graph(self) -> Graph:
+        """Return what an import reads and writes, or raise an error if the database cannot run one now."""
         raise NotImplementedError
 
-    def _loader(self) -> TableLoad:
-        """Return what loads columns, after the same check."""
+    def _run(self, query: str, parameters: Mapping[str, Any] | None = None) -> Any:
         raise NotImplementedError
 
-    def _upgrade_memories(self) -> None:
-        """Bring the memories up to date, since an earlier release may have exported those that came in."""
+    def _importing(self, outputs: Sequence[PathLike]) -> AbstractContextManager[None]:
+        """Return the context of an import of a whole graph, which also writes these files."""
         raise NotImplementedError
 
     # --- one table
 
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_parquet(
         self,
         path: PathLike | Frame,
@@ -135,6 +138,13 @@ class Imports:
         type: str | None = None,
         source: KeyColumn | None = None,
         target: KeyColumn | None = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
         """Load nodes or relationships from a Parquet file and return their number.
@@ -149,10 +159,18 @@ class Imports:
             type: the type of the relationships.
             source: the column with the key of each start node, in a form that ``import_relationships`` describes.
             target: the same for the end nodes.
+            name: the name of the source; see ``import_csv``.
+            update: make the graph equal the table. Nodes need a ``key``.
+            append: add the rows although the graph has an earlier version of the file.
+            keep_missing: let an update keep the rows that the table lacks.
+            delete_many: let an update delete more than ten rows and a tenth.
+            delete_links: let an update delete nodes that have relationships.
+            retype: let an update change the type of this key.
             progress: called with (rows done, total rows) after each part.
 
         Each part of 250,000 nodes or a million relationships is one transaction, or several if ``memory_limit`` needs
-        that. A failure keeps the earlier transactions. Errors give the zero-based row.
+        that. A file is a source, which is loaded whole and once. A data frame is only added, and a failure keeps its
+        earlier transactions. Errors give the zero-based row.
         See ``memoradb.storage.arrow`` for the type mapping.
 
         Raises:
@@ -162,13 +180,14 @@ class Imports:
             UniqueViolation: a key already exists.
             TypeMismatch: a value cannot be stored as a property.
         """
-        self._check_import()
+        from .files.file_groups import paths_of
         from .readers.arrow.reader import one_table
 
-        return self._import_table(one_table(path), label, key, type, source, target, progress)
+        files = [file for file in paths_of(path, frames=True) if isinstance(file, str)]
+        return self._import_table(one_table(path), files, locals())
 
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_arrow(
         self,
         table: Any,
@@ -178,6 +197,13 @@ class Imports:
         type: str | None = None,
         source: KeyColumn | None = None,
         target: KeyColumn | None = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
         """Load nodes or relationships from Arrow data and return their number.
@@ -186,41 +212,65 @@ class Imports:
         interface, or the path of an IPC file, IPC stream or Feather file. The other arguments are those of
         ``import_parquet``. ``progress`` receives a total of 0 if the row count is not known in advance.
         """
-        self._check_import()
         from .readers.arrow.ipc import ArrowParts
         from .readers.arrow.tables import with_exact_decimals
         from .values.decimals import warn_of_text
 
         (exact,) = with_exact_decimals([ArrowParts(table)], warn_of_text)
-        return self._import_table(exact, label, key, type, source, target, progress)
+        return self._import_table(exact, [os.fspath(table)] if isinstance(table, str | os.PathLike) else [], locals())
 
-    def _import_table(
-        self,
-        tables: TableParts,
-        label: str | None,
-        key: str | None,
-        type: str | None,
-        source: KeyColumn | None,
-        target: KeyColumn | None,
-        progress: Callable[[int, int], None] | None,
-    ) -> int:
-        loader = self._loader()
+    def _import_table(self, tables: TableParts, files: list[str], arguments: Mapping[str, Any]) -> int:
+        label, key, type, source, target, progress = (arguments[name] for name in _ONE_TABLE)
         if label is not None:
             if type is not None or source is not None or target is not None:
                 raise ConfigurationError("Give `label` for nodes or `type` for relationships, not both.")
-            return loader.nodes(tables, label, key, progress)
+            return self._load(arguments, files, lambda load: load.nodes(tables, label, key, progress)) or 0
         if type is None or source is None or target is None:
             raise ConfigurationError("Give `label` for nodes, or `type`, `source` and `target` for relationships.")
-        return loader.relationships(tables, type, source, target, progress)
+        return (
+            self._load(arguments, files, lambda load: load.relationships(tables, type, source, target, progress)) or 0
+        )
+
+    def _load[T](self, arguments: Mapping[str, Any], files: list[str], load: Callable[[TableLoad], T]) -> T | None:
+        """Load one table by the arguments of its method. Return None if the graph has that file already."""
+        from .loading.single_table import TableLoad
+        from .loading.table_target import add_rows
+
+        def into(target: Target) -> T:
+            return load(TableLoad(target, self._run))
+
+        if files or any(map(arguments.get, _FOLLOWING)):
+            from .hints import Interface, hints_for
+            from .loading.following import Following
+            from .loading.table_source import load_source
+
+            with hints_for(Interface.PYTHON):
+                if (following := Following.among(arguments)).name:
+                    plan = [
+                        arguments.get("label") or arguments["type"],
+                        *map(arguments.get, ("key", "source", "target")),
+                    ]
+                    return load_source(self._graph(), following, files, plan, into)
+        return add_rows(self._graph(), into)
 
     @_committing
     def import_nodes(
-        self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]] | Frame, *, key: str | None = None
+        self,
+        label: str | Sequence[str],
+        columns: Mapping[str, Sequence[Value]] | Frame,
+        *,
+        key: str | None = None,
+        name: str | None = None,
+        update: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
     ) -> list[int]:
         """Bulk-load nodes from columns of equal length and return their ids.
 
         ``columns`` is a data frame, or maps names to lists or NumPy arrays. None omits a property.
-        See ``import_parquet`` for ``key``.
+        See ``import_parquet`` for ``key``, and ``import_csv`` for an ``update``, which needs a key.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -228,7 +278,7 @@ class Imports:
         >>> db.import_relationships("KNOWS", [ids[0]], [ids[1]], {"since": [2020]})
         1
         """
-        return self._loader().node_columns(label, columns, key)
+        return self._load(locals(), [], lambda load: load.node_columns(label, columns, key)) or []
 
     @_committing
     def import_relationships(
@@ -240,6 +290,10 @@ class Imports:
         *,
         source: KeyColumn = "source",
         target: KeyColumn = "target",
+        name: str | None = None,
+        update: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
     ) -> int:
         """Bulk-load relationships between nodes given by key or by id, and return their number.
 
@@ -253,6 +307,10 @@ class Imports:
                 Without a key, the values are looked up in a label's unique properties. If it has none, they are looked
                 up in ``id``, ``name`` and the property with the column's name.
             target: the same for the end nodes.
+            name: the name of the source; see ``import_csv``.
+            update: make the relationships that earlier updates have made equal the rows.
+            keep_missing: let an update keep the rows that are missing.
+            delete_many: let an update delete more than ten rows and a tenth.
 
         Raises:
             ArgumentError: a column is missing, or a key is null or ambiguous.
@@ -265,17 +323,20 @@ class Imports:
         1
         """
         if end_ids is None and columns is None:
-            return self._loader().relationship_frame(type, start_ids, source, target)
+            return self._load(locals(), [], lambda load: load.relationship_frame(type, start_ids, source, target)) or 0
         names_columns = isinstance(end_ids, str) or (source, target) != ("source", "target")
         if end_ids is None or names_columns or isinstance(start_ids, Mapping):
             raise ConfigurationError("Give a data frame with `source=` and `target=`, or two lists of node ids.")
-        return self._loader().relationship_columns(type, start_ids, end_ids, {} if columns is None else columns)
+        properties = {} if columns is None else columns
+        return (
+            self._load(locals(), [], lambda load: load.relationship_columns(type, start_ids, end_ids, properties)) or 0
+        )
 
     # --- whole graphs
 
     @_reading_files
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_csv(
         self,
         directory: PathLike | Sequence[PathLike] | None = None,
@@ -304,6 +365,13 @@ class Imports:
         id_type: str | None = None,
         id_property: str | None = None,
         match: Match = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
         resume: bool | None = None,
@@ -349,21 +417,29 @@ class Imports:
                 column are strings, and a plain table's key has the type of its values.
             id_property: the property in which to store node ids. By default only named id columns are stored.
             match: for each id space, the ``(label, property)`` by which relationships refer to existing nodes.
+            name: the name of the source, by which a later import recognises it. By default it is made of the paths.
+            update: make the graph equal the source, and keep what others have added. Each label needs a key.
+            append: add the rows although the graph has an earlier version of the source, or some of its keys.
+            keep_missing: let an update keep the rows that the source lacks, for files that hold only changes.
+            delete_many: let an update delete more than ten rows and a tenth of a label or type.
+            delete_links: let an update delete nodes with relationships that the source did not make.
+            retype: the properties whose type an update may change; one or a list.
             bad_rows: a file in which to report skipped rows, with file, line and reason.
             bad_tolerance: how many rows may be skipped before the import fails.
-            resume: True continues an interrupted import of the same files, and does nothing if it had finished. False
-                starts over, keeping what was loaded. None raises an error if an import was interrupted.
+            resume: False takes back an unfinished import and starts over. By default it is continued.
             progress: called with the current phase and the fraction complete.
 
-        Each 16 MiB block is one transaction, or several if ``memory_limit`` needs that. Each records the progress.
+        A source that is refused leaves the graph as it was, and one that is loaded already adds nothing. Each 16 MiB
+        block is one transaction, or several if ``memory_limit`` needs that. Data frames are only added, unless they
+        get a ``name`` or make an ``update``.
 
         Raises:
-            TooManyBadRows: an ``ArgumentError`` with the file, line, column and reason.
+            TooManyBadRows: an ``ArgumentError`` with their number, and the first one's file, line, column and reason.
+            ConfigurationError: the import could double rows, or an update would delete more than it may.
             ArgumentError: a file is missing or a header is invalid.
             ConstraintError: a row violates a constraint.
             LimitError: a record exceeds 64 MiB.
         """
-        self._check_import()
         from .import_options import ImportOptions
         from .inputs import csv_input
 
@@ -373,7 +449,7 @@ class Imports:
 
     @_reading_files
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_tables(
         self,
         directory: PathLike | Sequence[PathLike] | None = None,
@@ -398,6 +474,13 @@ class Imports:
         id_type: str | None = None,
         id_property: str | None = None,
         match: Match = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
         resume: bool | None = None,
@@ -416,7 +499,6 @@ class Imports:
             MissingExtra: pyarrow is not installed, or for a URL the extra ``sql``.
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
-        self._check_import()
         from .import_options import ImportOptions
         from .inputs import table_input
 
@@ -425,7 +507,7 @@ class Imports:
 
     @_reading_files
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_jsonl(
         self,
         path: PathLike | Sequence[PathLike] | None = None,
@@ -450,6 +532,13 @@ class Imports:
         vectors: Texts = (),
         id_type: str | None = None,
         id_property: str | None = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
         resume: bool | None = None,
@@ -465,7 +554,6 @@ class Imports:
         Raises:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
-        self._check_import()
         from .import_options import ImportOptions
         from .inputs import json_input
 
@@ -474,7 +562,7 @@ class Imports:
 
     @_reading_files
     @_committing
-    @forwarded
+    @_forwarded_to_holder
     def import_graphml(
         self,
         path: PathLike | Sequence[PathLike],
@@ -488,6 +576,13 @@ class Imports:
         vectors: Texts = (),
         id_type: str | None = None,
         id_property: str | None = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
         resume: bool | None = None,
@@ -500,7 +595,6 @@ class Imports:
         Raises:
             ArgumentError: a file is not GraphML or declares XML entities. See also ``import_csv``.
         """
-        self._check_import()
         from .import_options import ImportOptions
         from .inputs import graphml_input
 
@@ -509,13 +603,58 @@ class Imports:
 
     @_reading_files
     @_committing
-    @forwarded
+    @_forwarded_to_holder
+    def import_documents(
+        self,
+        directory: PathLike,
+        *,
+        index: bool = False,
+        dry_run: bool = False,
+        save_plan: PathLike | None = None,
+        encoding: str | None = None,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        bad_rows: PathLike | None = None,
+        bad_tolerance: int = 0,
+        resume: bool | None = None,
+        progress: Report = None,
+    ) -> Imported:
+        """Load a folder of Markdown, text, PDF, Word and HTML files as ``(:Passage)-[:PART_OF]->(:Document)``.
+
+        A document has its ``path`` in the folder, and a ``title``. A passage has an ``id``, its ``document``,
+        ``heading`` and ``text``, and its ``first_line`` and ``last_line`` or its ``page``. The id stays while the text
+        does. A file that cannot be read is a bad row. The arguments are those of ``import_csv``.
+
+        Raises:
+            MissingExtra: PDF, Word and HTML files need the extra ``documents``.
+            ArgumentError, TooManyBadRows, ConfigurationError: see ``import_csv``.
+        """
+        from .import_options import ImportOptions
+        from .inputs import document_input
+
+        given = ImportOptions.among(locals())
+        return self._import(partial(document_input, directory, given), given.run())
+
+    @_reading_files
+    @_committing
+    @_forwarded_to_holder
     def import_plan(
         self,
         path: PathLike,
         *,
         database: PathLike | None = None,
         dry_run: bool = False,
+        name: str | None = None,
+        update: bool = False,
+        append: bool = False,
+        keep_missing: bool = False,
+        delete_many: bool = False,
+        delete_links: bool = False,
+        retype: Texts = (),
         bad_rows: PathLike | None = None,
         bad_tolerance: int = 0,
         resume: bool | None = None,
@@ -530,7 +669,6 @@ class Imports:
             ArgumentError: a line of the plan is wrong, or does not fit the files. Nothing is then loaded.
             TooManyBadRows, ConstraintError: see ``import_csv``.
         """
-        self._check_import()
         from dataclasses import replace
 
         from .import_options import ImportOptions
@@ -546,18 +684,9 @@ class Imports:
     def _import(self, open_input: Callable[[Opening], Input], run: Run) -> Imported:
         from contextlib import ExitStack
 
-        from memoradb.storage.opening.directory import refuse_inside
-
         from .inputs import Opening
         from .running import run_import
 
-        with ExitStack() as resources:
-            input = open_input(Opening(run.notes, resources))
-            for path in (run.bad_rows, run.save_plan):
-                if path is not None and self._storage.path is not None:
-                    refuse_inside(self._storage.path, os.fspath(path), named=self.path)
-            memories = len(self._storage.snapshot().nodes_with_label("Memory"))
-            done = run_import(self._storage, input, run)
-        if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
-            self._upgrade_memories()
-        return done
+        graph, outputs = self._graph(), [path for path in (run.bad_rows, run.save_plan) if path is not None]
+        with self._importing(outputs), ExitStack() as resources:
+            return run_import(graph, lambda types: open_input(Opening(run.notes, resources, types)), run)

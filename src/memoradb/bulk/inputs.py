@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from .files.addresses import address_of, database_among, not_alone, shown
+from .files.document_files import TABLES
 from .files.file_groups import FileGroups, file_groups, paths_of
 from .files.table_sets import groups_in
 from .files.urls import is_url
@@ -16,15 +17,17 @@ from .files.workbooks import split_workbook
 from .hints import Use, no_effect
 from .import_options import ImportOptions, texts
 from .mapping.header import Group
-from .mapping.plan import Plan, Settings
+from .mapping.plan import ForeignKey, Nodes, Plan, Settings
 from .readers.csv.options import CsvOptions
-from .readers.formats import reader_for
+from .readers.formats import Format, reader_for
+from .readers.table import Reader
 from .running import Input
 from .sources.kuzu_schema import is_export
 from .sources.tables import planned_source, source_of_plan
 from .values.column_types import ARRAY_DELIMITER
 from .values.frames import is_frame
 from .values.options import ValueOptions
+from .values.recorded_types import RecordedTypes
 
 _KUZU: Final = "the schema of the export says how to read its files"
 
@@ -35,6 +38,13 @@ class Opening(NamedTuple):
     notes: list[str]
     resources: ExitStack
     """It is closed when the import ends."""
+    types: RecordedTypes
+
+    def reader(self, format: Format, options: ValueOptions) -> Reader:
+        """Return a new reader, which keeps the recorded types."""
+        reader = reader_for(format, options)
+        reader.types = self.types
+        return reader
 
 
 def csv_input(
@@ -47,7 +57,6 @@ def csv_input(
 ) -> Input:
     """Open what ``import_csv`` reads."""
     notes = opening.notes
-    nodes, relationships = (list(side) if isinstance(side, Iterator) else side for side in (nodes, relationships))
     items = [item for group in _groups(nodes, relationships, frames=True) for item in group.files]
     if items and all(map(is_frame, items)):
         notes += options.notes_without_text("a data frame is no CSV text")
@@ -61,7 +70,7 @@ def csv_input(
         links = replace(links, undecided=tuple(undecided))
         if options.multiline is None:
             options = replace(options, multiline=True)  # the same as None, but databases store it for resuming
-    reader = reader_for("csv", options)
+    reader = opening.reader("csv", options)
     groups = _groups(nodes, relationships)
     if groups and all(split_workbook(path) for group in groups for path in group.files):
         unused = replace(options, skip_lines=None, multiline=links.settings.multiline_fields)
@@ -92,7 +101,7 @@ def table_input(
         nodes, relationships, undecided = groups_in(directory, ("parquet", "arrow"), nodes, relationships, notes)
         links = replace(links, undecided=tuple(undecided))
     groups = _groups(nodes, relationships, frames=True)
-    return Input.of_tables(planned_source(reader_for("parquet", options), groups, links))
+    return Input.of_tables(planned_source(opening.reader("parquet", options), groups, links))
 
 
 def json_input(
@@ -122,11 +131,20 @@ def graphml_input(path: Any, given: ImportOptions, opening: Opening) -> Input:
     return Input(GraphmlFiles(paths_of(path), options, options.encoding), options)
 
 
+def document_input(directory: str | os.PathLike[str], given: ImportOptions, opening: Opening) -> Input:
+    """Open what ``import_documents`` reads."""
+    documents, passages = (os.path.join(directory, name) for name in TABLES)
+    plan = Plan(Settings("documents", encoding=given.encoding), given.index)
+    plan.nodes = [Nodes("Document", "path", files=[documents]), Nodes("Passage", "id", files=[passages])]
+    plan.foreign_keys = [ForeignKey("PART_OF", "Passage", "document", "Document")]
+    return plan_input(plan, None, opening)
+
+
 def plan_input(plan: Plan, database: str | os.PathLike[str] | None, opening: Opening) -> Input:
     """Open what a plan describes. ``database`` replaces the one that it names."""
     if plan.settings.database is not None:
         return _database_input(address_of(database or plan.settings.database), plan, opening)
-    return Input.of_tables(source_of_plan(reader_for(plan.settings.format, plan.settings.options()), plan))
+    return Input.of_tables(source_of_plan(opening.reader(plan.settings.format, plan.settings.options()), plan))
 
 
 def _database_input(address: str, plan: Plan, opening: Opening) -> Input:

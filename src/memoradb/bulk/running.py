@@ -1,32 +1,36 @@
-"""Run an import from a source: load it or only count it, report its plan, save that, and index its keys."""
+"""Run an import from a source: count it, add it or update by it; report its plan, save that, and index its keys."""
 
 from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from memoradb.core import sections
-from memoradb.core.errors import ConfigurationError
-from memoradb.storage.engine import Engine
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.core.errors import ConfigurationError, MemQLError
+from memoradb.storage.view import Element
 
-from .hints import Use
+from .hints import Use, counted, no_effect
 from .import_options import Run
-from .link_check import check_links
+from .loading.appending import Appending, SourceChanged
 from .loading.bad_rows import BadRows
-from .loading.engine_target import EngineTarget
-from .loading.graph_import import GraphImport, Imported
+from .loading.endpoint_keys import NodeKey
+from .loading.graph import Graph
+from .loading.graph_import import GraphImport, Imported, Sink
+from .loading.ledger import Attempt, Ledger, Record
+from .loading.updating.counts import Updated
+from .loading.updating.nodes import require_key
+from .loading.updating.update import Update
+from .loading.versions import Loaded, Version
+from .loading.whole import all_or_nothing, attempt_to_continue, finished, is_loaded, take_back
 from .mapping import plan_report
 from .mapping.conversion import Converted
 from .mapping.rows import Source
 from .sources.tables import TableSource
 from .values.options import ValueOptions
-
-_INDEX_SECONDS: Final = 3_600.0
-"""How long an import waits for its indexes. A longer build goes on in the background."""
+from .values.recorded_types import RecordedTypes
 
 
 class Input(NamedTuple):
@@ -48,75 +52,171 @@ class Input(NamedTuple):
         return Input(source, source.reader.remaining_options, source, has_graphs=False)
 
 
-def run_import(engine: Engine, input: Input, run: Run) -> Imported:
-    """Load an input, or only count it."""
-    source, linked = input.source, input.tables
+def run_import(graph: Graph, open_input: Callable[[RecordedTypes], Input], run: Run) -> Imported:
+    """Open an input with the types that its source has had, and load it or only count it."""
+    following = run.following
+    ledger = Ledger(graph, following.name) if following.name else None
+    types = RecordedTypes(ledger.record.types if ledger and following.update else None, following.retype)
+    input = open_input(types)
     if run.save_plan is not None:
         from .mapping.plan_file import check_new  # an import without a plan file does not load the reader of TOML
 
         check_new(os.fspath(run.save_plan))
         if input.has_graphs:
             raise ConfigurationError("These files hold a graph, so there is no plan to save. Plans are for tables.")
-    tolerance = sys.maxsize if run.is_dry else run.bad_tolerance
-    converted = Converted(source, input.options)
-    job = GraphImport(
-        engine,
-        converted,
-        bad_rows=BadRows(run.bad_rows, tolerance, source.files, linked.key_hints if linked else ()),
-        resume=run.resume,
-        match=run.match,
-        report=run.progress,
-        is_dry_run=run.is_dry,
-        checksum=linked.reader.checksum if linked else str,
-        alternates_entries=linked is not None and linked.alternates_entries,
-    )
-    if linked is not None and not (run.is_dry or job.is_resumed):
-        check_links(engine, linked, converted, run)
-    for label, key in () if run.is_dry else input.unique_keys:
-        EngineTarget(engine).create_constraint(label, key)
-    done = job.run()
-    notes = [*run.notes, *done.notes]
-    if linked is not None:
-        plan = linked.plan
-        plan.index |= run.save_plan is not None
-        has_remarks = plan.foreign_keys or plan.doubts or plan.unlinked
-        is_obvious = len(plan.tables) < 2 and not (linked.has_guessed or has_remarks or run.is_dry)
-        if not (is_obvious or done.resumed):  # an earlier attempt has counted some
-            notes = [*plan_report.report(plan, job.counts, run.is_dry), *notes]
-        if run.save_plan is not None:
-            from .mapping.plan_file import save
+    running = _Running(graph, input, run, types)
+    if run.is_dry and not following.update:
+        return running.reported(running.job().run(Sink()))
+    version = running.version()
+    ledger = ledger or Ledger(graph, f"a data frame ({version.fingerprint})")
+    done = running.update(ledger, version) if following.update else running.add(ledger, version)
+    if done is None:
+        return Imported(0, 0, notes=(f"{following.name} is imported already, so nothing was added",))
+    if not run.is_dry:
+        graph.settle()
+    return running.reported(done)
 
-            save(plan, os.fspath(run.save_plan), plan_report.totals(plan, job.counts))
-        elif plan.index and not run.is_dry:
-            _create_indexes(engine, linked.stored_keys())
-        elif not plan.index and _unindexed(engine, linked.stored_keys()):
+
+class _Running:
+    """One call of an import method."""
+
+    def __init__(self, graph: Graph, input: Input, run: Run, types: RecordedTypes) -> None:
+        self._graph, self._input, self._run, self._types = graph, input, run, types
+        self._tables = tables = input.tables
+        self._source = Converted(input.source, input.options, types)
+        self._checksum = tables.reader.checksum if tables else str
+        self._job: GraphImport | None = None
+
+    def version(self) -> Version:
+        source, match = self._source, self._run.match or {}
+        opened = self._tables.opened if self._tables else []
+        uses = [Loaded([one for one in group.files if isinstance(one, str)], group.names) for group, _ in opened]
+        if self._input.has_graphs:
+            uses += (Loaded([file]) for file in source.files)
+        places = sorted(
+            (space, place.split(".", 1) if isinstance(place, str) else place) for space, place in match.items()
+        )
+        return Version([source.identity(), places], source.files, uses)
+
+    def job(self, is_silent: bool = False) -> GraphImport:
+        """Return a new reading of the source. One that ``is_silent`` tolerates and reports no bad rows."""
+        run = self._run
+        tolerance = sys.maxsize if run.is_dry or is_silent else run.bad_tolerance
+        hints = self._tables.key_hints if self._tables else ()
+        bad_rows = BadRows(None if is_silent else run.bad_rows, tolerance, self._source.files, hints)
+        self._job = GraphImport(self._graph, self._source, bad_rows, run.match, run.progress)
+        return self._job
+
+    def _read_checksum(self) -> str:
+        self.job(is_silent=True).run(Sink())
+        return self._checksum()
+
+    def add(self, ledger: Ledger, version: Version) -> Imported | None:
+        """Add the rows, or return None if the graph has them already."""
+        following = self._run.following
+        self.job()  # a wrong option is the better message
+        has_old_order = not (self._tables and self._tables.alternates_entries)
+        attempt = attempt_to_continue(ledger, version, self._run.resume is not False, has_old_order)
+        if not attempt.progress.parts and following.name and not following.append:
+            if is_loaded(ledger, version, self._read_checksum):
+                return None
+        with all_or_nothing(ledger):
+            with suppress(SourceChanged):
+                return self._append(ledger, version, attempt)
+            take_back(ledger)
+            return self._append(ledger, version, Attempt(version.fingerprint))
+
+    def _append(self, ledger: Ledger, version: Version, attempt: Attempt) -> Imported:
+        following, job = self._run.following, self.job()
+        sink = Appending(ledger, attempt, self._graph.fitting(job.all_key_bytes), self._checksum)
+        if following.update:
+            sink.check = require_key
+        elif following.name and not following.append and not ledger.record.is_partial:
+            sink.check = sink.refuse_known_keys
+        done = job.run(sink)
+        sink.check_complete()
+        version.check_unchanged()
+        self._create_constraints()
+        record = finished(ledger, version, self._checksum(), self._types.chosen)
+        ledger.save(record if following.name else Record(record.name))
+        if not (parts := attempt.progress.parts):
+            return done
+        note = f"An unfinished import had loaded {counted(parts, 'part')}, and was continued"
+        return replace(done, resumed=parts, notes=(note, *done.notes))
+
+    def _create_constraints(self) -> None:
+        for key in self._input.unique_keys:
+            self._graph.create_constraint(NodeKey(*key))
+
+    def _has_nothing_to_compare(self, record: Record, version: Version) -> bool:
+        """Return whether an update can add its rows as it reads them, so that they need not wait in memory."""
+        if self._run.is_dry or record.owned.groups or record.is_updating:
+            return False
+        if (attempt := record.attempt) is None:
+            return not self._graph.node_count()
+        goes_on = attempt.fingerprint == version.fingerprint and not attempt.progress.checksum
+        return (
+            goes_on
+            and self._run.resume is not False
+            and self._graph.node_count() == len(attempt.made.ids(Element.NODE))
+        )
+
+    def update(self, ledger: Ledger, version: Version) -> Imported:
+        """Make the graph equal the source."""
+        run = self._run
+        if self._has_nothing_to_compare(ledger.record, version) and (added := self.add(ledger, version)) is not None:
+            return replace(added, update=Updated())
+        job = self.job()
+        update = Update(ledger, run.following, self._graph.fitting(job.all_key_bytes))
+        done = job.run(update)
+        version.check_unchanged()
+        update.finish()
+        counts = update.counts(run.is_dry)
+        if run.is_dry:
+            update.notes += (f"warning: {error.message} {error.hint}" for error in update.objections)
+        else:
+            with all_or_nothing(ledger, takes_back=False):
+                update.commit(version, self._checksum(), self._types.chosen)
+            self._create_constraints()
+        nodes, relationships = update.added(Element.NODE), update.added(Element.RELATIONSHIP)
+        return replace(
+            done, nodes=nodes, relationships=relationships, notes=(*done.notes, *update.notes), update=counts
+        )
+
+    def reported(self, done: Imported) -> Imported:
+        """Add the plan to the notes, and save it or index its keys."""
+        run, tables = self._run, self._tables
+        notes = [*run.notes, *done.notes]
+        if tables is not None and self._job is not None:
+            plan, counts = tables.plan, self._job.counts
+            plan.index |= run.save_plan is not None
+            has_remarks = plan.foreign_keys or plan.doubts or plan.unlinked
+            if len(plan.tables) > 1 or tables.has_guessed or has_remarks or run.is_dry:
+                notes = [*plan_report.report(plan, counts, run.is_dry), *notes]
+            if run.save_plan is not None:
+                from .mapping.plan_file import save
+
+                save(plan, os.fspath(run.save_plan), plan_report.totals(plan, counts))
+            elif unindexed := self._graph.unindexed([NodeKey(*key) for key in tables.stored_keys()]):
+                notes += self._index(unindexed, plan.index)
+        if run.is_dry and done.bad_rows > run.bad_tolerance:
+            option = Use("bad_tolerance")
+            notes.append(
+                f"warning: the import would stop, since it tolerates {run.bad_tolerance:,} bad rows; see {option}"
+            )
+        return replace(done, notes=tuple(notes))
+
+    def _index(self, keys: Sequence[NodeKey], is_wanted: bool) -> list[str]:
+        """Index some keys if that is wanted, and return the notes. These are no constraints, so ``append`` works."""
+        notes: list[str] = []
+        if not is_wanted:
             indexing = Use("index", True)
             notes.append(
                 f"The keys have no index. To look nodes up quickly, import with {indexing}, or use CREATE INDEX."
             )
-    if run.is_dry and done.bad_rows > run.bad_tolerance:
-        option = Use("bad_tolerance")
-        notes.append(f"warning: the import would stop, since it tolerates {run.bad_tolerance:,} bad rows; see {option}")
-    return replace(done, notes=tuple(notes))
-
-
-def _unindexed(engine: Engine, keys: Sequence[tuple[str, str]]) -> list[tuple[str, str]]:
-    indexes = [index for index in engine.snapshot().indexes() if index.element is Element.NODE]
-    known = {(*index.labels, *index.keys) for index in indexes if index.kind is IndexKind.RANGE or index.kind.is_unique}
-    return [key for key in keys if key not in known]
-
-
-def _create_indexes(engine: Engine, keys: Sequence[tuple[str, str]]) -> None:
-    """Index some keys. These are no constraints, so the same rows can still be imported again."""
-    if not (missing := _unindexed(engine, keys)):
-        return
-    with sections.CRITICAL, engine.begin(exclusive=True) as transaction:
-        taken = {index.name for index in transaction.view.indexes()}
-        for label, key in missing:
-            name = f"key_{label}_{key}"
-            while name in taken:
-                name += "_"
-            taken.add(name)
-            transaction.view.create_index(IndexDefinition(name, IndexKind.RANGE, Element.NODE, (label,), (key,)))
-        transaction.commit()
-    engine.await_indexes(None, _INDEX_SECONDS)
+        elif not self._run.is_dry:
+            try:
+                self._graph.create_indexes(keys)
+            except MemQLError as error:  # the rows are in, although the caller may not change the schema
+                notes.append(no_effect(Use("index", True), error.message))
+        return notes

@@ -5,9 +5,9 @@ from __future__ import annotations
 import itertools
 import os
 import re
-import sys
 from collections.abc import Sequence
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -16,35 +16,48 @@ from click.core import ParameterSource
 
 from memoradb.core.printable import printable
 
-from .options import IMPORTED, DatabasePath, LocalPath
+from .options import IMPORTED, DatabasePath, LocalPath, target_options
 
 if TYPE_CHECKING:
     from memoradb.database import Database
 
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
+_DOCUMENTS: Final = "documents"
 _TABLES = ("parquet", "arrow")
 _PLAN_ENDING: Final = ".toml"
-_WITH_PLAN: Final = ("sources", "data", "dry_run", "bad_rows", "bad_tolerance", "resume")
+_WITH_PLAN: Final = (
+    *(
+        "sources",
+        "data",
+        "url",
+        "token",
+        "token_file",
+        "user",
+        "ca_file",
+        "dry_run",
+        "bad_rows",
+        "bad_tolerance",
+        "resume",
+    ),
+    *("name", "update", "append", "keep_missing", "delete_many", "delete_links", "retype"),
+)
 """The parameters that a plan does not replace."""
 _LINKS: Final = ("key", "source", "target", "foreign_keys")
 _FORMAT_NAMES: Final = {"csv": "CSV", "parquet": "Parquet", "arrow": "Arrow", "jsonl": "JSON", "graphml": "GraphML"}
 _BAD_TOLERANCE: Final = 1_000
-"""Bad rows that are skipped by default, as in Neo4j's import tool."""
+"""Bad rows that Neo4j's import tool skips."""
 _NEO4J_NAMES: Final = {"--input-encoding": "--encoding", "--report-file": "--bad-rows"}
 _NEO4J_SWITCHES: Final[dict[str, dict[str, list[str]]]] = {
     "--ignore-empty-strings": {"true": ["--null", ""], "false": []},
     "--trim-strings": {"true": ["--trim"], "false": ["--no-trim"]},
     "--multiline-fields": {"true": ["--multiline-fields"], "false": ["--no-multiline-fields"]},
-    "--skip-bad-relationships": {"true": ["--bad-tolerance", str(_BAD_TOLERANCE)]},
-    "--skip-duplicate-nodes": {"true": ["--bad-tolerance", str(_BAD_TOLERANCE)]},
+    "--skip-bad-relationships": {"true": ["--bad-tolerance", str(_BAD_TOLERANCE)], "false": []},
+    "--skip-duplicate-nodes": {"true": ["--bad-tolerance", str(_BAD_TOLERANCE)], "false": []},
     "--overwrite-destination": {"false": []},
 }
 """Our options for each value of a switch of Neo4j's import tool. A switch without a value is true."""
-_FAIL_AT_ONCE: Final = "All kinds of bad rows are treated alike. To fail at the first, pass --bad-tolerance 0."
 _NEO4J_REFUSALS: Final = {
-    "--skip-bad-relationships": _FAIL_AT_ONCE,
-    "--skip-duplicate-nodes": _FAIL_AT_ONCE,
-    "--overwrite-destination": "An import never deletes data. Leave it out, and name a new directory with --data.",
+    "--overwrite-destination": "Leave it out. Add --update instead, or name a new directory with --data.",
 }
 """What to do instead of the other values of those switches."""
 
@@ -75,7 +88,12 @@ class _ImportCommand(click.Command):
 
 @click.command(name="import", cls=_ImportCommand)
 @click.argument("sources", nargs=-1, type=LocalPath())
-@click.option("--data", type=DatabasePath(), help=f"Database directory, created if missing; ./{IMPORTED} by default.")
+@partial(
+    target_options,
+    data=click.option(
+        "--data", type=DatabasePath(), help=f"Database directory, created if missing; ./{IMPORTED} by default."
+    ),
+)
 @click.option(
     "--nodes",
     multiple=True,
@@ -107,7 +125,12 @@ class _ImportCommand(click.Command):
     metavar="FILE.toml",
     help="Save what a dry run shows, to edit it and then import that file.",
 )
-@click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from the names by default.")
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice((*FORMATS, _DOCUMENTS)),
+    help="File format; inferred from the names by default.",
+)
 @click.option("--label", multiple=True, help="The label of the nodes, instead of the file's name. May be repeated.")
 @click.option("--delimiter", help="CSV: field separator, detected by default; TAB means a tab.")
 @click.option("--quote", default="auto", show_default=True, help="CSV: quote character; NONE disables quoting.")
@@ -134,32 +157,34 @@ class _ImportCommand(click.Command):
     metavar="SPACE=LABEL.PROPERTY",
     help="Also look up the ids of this id space (usually a label) among existing nodes. May be repeated.",
 )
-@click.option("--bad-rows", type=LocalPath(dir_okay=False), help="Write skipped rows to this CSV file.")
+@click.option("--update", is_flag=True, help="Make the graph equal the source, and keep what others have added.")
+@click.option("--append", is_flag=True, help="Add the rows although the graph has the source, or some of its keys.")
+@click.option("--name", metavar="TEXT", help="The name of the source, as for dated files; its path by default.")
+@click.option("--keep-missing", is_flag=True, help="Update: keep the rows that the source lacks.")
+@click.option("--delete-many", is_flag=True, help="Update: allow deleting over a tenth of a label or type.")
+@click.option("--delete-links", is_flag=True, help="Update: allow deleting nodes that others have linked.")
+@click.option("--retype", multiple=True, metavar="PROPERTY", help="Update: let its type change. May be repeated.")
+@click.option("--bad-rows", type=LocalPath(dir_okay=False, path_type=Path), help="List the bad rows in this CSV file.")
 @click.option(
-    "--bad-tolerance",
-    type=click.IntRange(min=0),
-    default=_BAD_TOLERANCE,
-    show_default=True,
-    help="Number of bad rows to skip before the import fails.",
+    "--bad-tolerance", type=click.IntRange(min=0), help="The number of bad rows to leave out; none by default."
 )
 @click.option(
     "--resume/--no-resume",
     default=None,
-    help="Continue an interrupted import of the same files, or start over. Required after an interruption.",
+    help="Continue an unfinished import (default), or take it back and start over.",
 )
 def import_command(
     sources: tuple[str, ...],
     data: str | None,
+    url: str | None,
+    token: str | None,
     nodes: tuple[str, ...],
     relationships: tuple[str, ...],
     form: str | None,
     label: tuple[str, ...],
-    bad_rows: str | None,
-    bad_tolerance: int,
-    resume: bool | None,
     **options: Any,
 ) -> None:
-    """Load tables or a graph from files, or a relational database.
+    """Load tables or a graph from files, a relational database, or a folder of documents.
 
     SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or folders. Each row becomes a node, labelled
     with the name of its table, or a relationship if two columns such as source and target hold its endpoints. --nodes
@@ -171,10 +196,11 @@ def import_command(
     For many tables, save a plan, review and edit it, and give it as the only source. A plan is saved without a
     database's password; give the whole URL after it.
 
-    An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
+    A folder of Markdown, text, PDF, Word or HTML files becomes documents and their passages.
 
-    The exit status is 1 if the import failed or every row was left out. It is 3 if some rows were left out, unless
-    --bad-rows or --bad-tolerance says that you expect this.
+    A source that is refused leaves the graph as it was, and one that is loaded already adds nothing. If it has changed,
+    --update commits the difference. An interrupted import goes on when it is run again. With --url, this command reads
+    the source and sends its rows to the server.
 
     \b
     Examples:
@@ -182,6 +208,7 @@ def import_command(
       memoradb import shop.db
       memoradb import shop --guess-links --save-plan shop.toml
       memoradb import --data d shop.toml
+      memoradb import --data d shop.toml --update
       memoradb import shop.xlsx --foreign-key PLACED_BY=Orders.customer_id:Customers
       memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv --from a --to b
       memoradb import --data d --nodes Person=people.csv --foreign-key REPORTS_TO=Person.manager:Person
@@ -190,37 +217,37 @@ def import_command(
     """  # noqa: D301
     from memoradb.bulk.files.addresses import database_among
 
+    from .target import opened
+
     if not (sources or nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
     if options["save_plan"] and options["save_plan"].suffix.lower() != _PLAN_ENDING:
         raise click.UsageError(f"The name of a plan ends with {_PLAN_ENDING}, by which an import knows it.")
-    place = data or _default_place()
+    place = data or url or _default_place()
     if form is None and any(source.lower().endswith(_PLAN_ENDING) for source in sources):
-        call = _call_for_plan(sources)
+        call = _call_for_plan(sources, options)
     elif form is None and (address := database_among(sources)):
         call = _call_for_database(address, bool(nodes or relationships or label), options)
     else:
         call = _call_for_files(sources, nodes, relationships, form, label, place, options)
-    call.arguments.update(bad_rows=bad_rows and Path(bad_rows), bad_tolerance=bad_tolerance, resume=resume)
-    if call.arguments.get("dry_run") or call.arguments.get("save_plan"):
-        return _preview(call, place)
-    if resume is None and os.path.isdir(place):
-        _warn_of_doubling(place, call.files, data is None)
-    _load(call, place, is_default=data is None)
+    with opened(data, url, token) if url else nullcontext(place) as target:
+        if call.arguments.get("dry_run") or call.arguments.get("save_plan"):
+            _preview(call, target)
+        else:
+            _load(call, target, is_default=not (data or url))
 
 
 class _Call(NamedTuple):
-    """An import method of ``Database`` with its arguments, and the files that it reads."""
+    """An import method of ``Database`` with its arguments."""
 
     operation: str
     arguments: dict[str, Any]
-    files: list[str]
     needs_nodes: bool
     """Whether it refers to nodes that the database has."""
 
 
-def _call_for_plan(sources: Sequence[str]) -> _Call:
-    from memoradb.bulk.files.addresses import address_of, canonical
+def _call_for_plan(sources: Sequence[str], options: dict[str, Any]) -> _Call:
+    from memoradb.bulk.files.addresses import address_of
     from memoradb.bulk.mapping.plan_file import load
 
     context = click.get_current_context()
@@ -232,30 +259,24 @@ def _call_for_plan(sources: Sequence[str]) -> _Call:
     others = list(sources)
     others.remove(path)
     plan = load(path)
-    arguments: dict[str, Any] = {"path": Path(path), "dry_run": context.params["dry_run"]}
-    if plan.settings.database is None:
-        if others:
-            raise click.UsageError("A plan names its files, so give nothing beside it.")
-        files = [file for entry in plan.tables for file in entry.files]
-    elif others:
-        if len(others) > 1:
-            raise click.UsageError("Beside this plan, give only the database that it is to read.")
-        address = address_of(others[0])
-        arguments["database"] = _database_argument(address)
-        files = [canonical(address)]
-    else:
-        files = [canonical(plan.settings.database)]
-    return _Call("import_plan", arguments, files, bool(plan.settings.match))
+    arguments: dict[str, Any] = {"path": Path(path), **_arguments("import_plan", "a plan", options)}
+    if others and plan.settings.database is None:
+        raise click.UsageError("A plan names its files, so give nothing beside it.")
+    if len(others) > 1:
+        raise click.UsageError("Beside this plan, give only the database that it is to read.")
+    if others:
+        arguments["database"] = _database_argument(address_of(others[0]))
+    return _Call("import_plan", arguments, bool(plan.settings.match))
 
 
 def _call_for_database(address: str, names_tables: bool, options: dict[str, Any]) -> _Call:
-    from memoradb.bulk.files.addresses import canonical, not_alone
+    from memoradb.bulk.files.addresses import not_alone
 
     if names_tables:
         raise not_alone(address)
     arguments = _arguments("import_tables", "a database", options)
     arguments["directory"] = _database_argument(address)
-    return _Call("import_tables", arguments, [canonical(address)], bool(options["match"]))
+    return _Call("import_tables", arguments, bool(options["match"]))
 
 
 def _database_argument(address: str) -> str | Path:
@@ -274,9 +295,16 @@ def _call_for_files(
     place: str,
     options: dict[str, Any],
 ) -> _Call:
+    from memoradb.bulk.files.document_files import holds_only_documents
     from memoradb.bulk.files.file_groups import files_at, is_folder
     from memoradb.bulk.files.table_sets import tables_at
 
+    is_alone = len(sources) == 1 and not (nodes or relationships or label)
+    if form == _DOCUMENTS or (form is None and is_alone and holds_only_documents(sources[0])):
+        if not is_alone:
+            raise click.UsageError("Give one folder of documents. To choose their labels, save a plan and edit it.")
+        arguments = _arguments("import_documents", _DOCUMENTS, options)
+        return _Call("import_documents", arguments | {"directory": Path(sources[0])}, needs_nodes=False)
     forms = FORMATS if form is None else _TABLES if form in _TABLES else (form,)
     files = [file for path in sources for _, table in tables_at(path, forms, []) for file in table]
     if missing := [file for file in files if not _exists(file)]:
@@ -304,7 +332,7 @@ def _call_for_files(
         common["nodes"] = [{":".join(label): Path(source)} for source in sources] + _groups(nodes)
     elif sources:
         common["directory"] = list(map(Path, sources)) if sources[1:] else Path(sources[0])
-    return _Call(operation, common, files, bool(options["match"]))
+    return _Call(operation, common, bool(options["match"]))
 
 
 def _without_descriptions(files: list[str]) -> list[str]:
@@ -337,39 +365,62 @@ def _run(call: _Call, place: str | Database, doing: str, is_result: bool) -> dic
     return loaded
 
 
-def _preview(call: _Call, place: str) -> None:
+def _preview(call: _Call, place: str | Database) -> None:
     """Show what an import would load. It creates no database."""
     import memoradb
     from memoradb.bulk.hints import shell_word
 
-    with nullcontext(place) if call.needs_nodes and os.path.isdir(place) else memoradb.open(None) as database:
+    needs_graph = call.needs_nodes or call.arguments.get("update")
+    exists = not isinstance(place, str) or os.path.isdir(place)
+    with nullcontext(place) if needs_graph and exists else memoradb.open(None) as database:
         counted = _run(call, database, "Reading", is_result=True)
     left_out = f", and leave out {_counted(counted['bad_rows'], 'bad row')}" if counted["bad_rows"] else ""
-    click.echo(f"This would import {elements(counted)}{left_out}. Nothing was loaded.")
+    if "update" in counted:
+        click.echo(f"This would {_changes(counted, 'add', 'change', 'delete') or 'change nothing'}{left_out}.")
+    else:
+        click.echo(f"This would import {elements(counted)}{left_out}. Nothing was loaded.")
     if path := call.arguments.get("save_plan"):
         click.echo(printable(f"Review and edit the plan, and then run: memoradb import {shell_word(str(path))}"))
 
 
-def _load(call: _Call, place: str, is_default: bool) -> None:
+def _changes(done: dict[str, Any], *verbs: str) -> str:
+    """Put what an update adds, changes and deletes into words, with these verbs."""
+    counts = done | done["update"]
+    phrases: list[str] = []
+    for verb, prefix in zip(verbs, ("", "changed_", "deleted_"), strict=True):
+        if some := [
+            _counted(count, noun) for noun in ("node", "relationship") if (count := counts[f"{prefix}{noun}s"])
+        ]:
+            phrases.append(f"{verb} {' and '.join(some)}")
+    return ", ".join(phrases)
+
+
+def _load(call: _Call, place: str | Database, is_default: bool) -> None:
     from .progress import finished
 
-    context = click.get_current_context()
-    bad_rows = context.params["bad_rows"]
+    bad_rows = call.arguments.get("bad_rows")
     with finished() as done:
-        loaded = _run(call, place, "Importing", is_result=False)
+        try:
+            loaded = _run(call, place, "Importing", is_result=False)
+        except KeyboardInterrupt:
+            click.echo("The import is unfinished. Run it again to continue.", err=True)
+            raise
         left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
         where = f" (see {bad_rows})" if left_out and bad_rows else ""
-        done(f"Imported {elements(loaded)}{left_out}{where}")
-    if is_default and (loaded["nodes"] or loaded["relationships"]):
+        if "update" in loaded:
+            outcome = (_changes(loaded, "added", "changed", "deleted") or "changed nothing").capitalize()
+        else:
+            outcome = f"Imported {elements(loaded)}"
+        done(f"{outcome}{left_out}{where}")
+    has_added = loaded["nodes"] or loaded["relationships"]
+    if is_default and has_added:
         click.echo(
             f"The data is in ./{place}. To look at it:\n  memoradb window --data {place}\n"
             '  memoradb query "MATCH (n) RETURN n LIMIT 5"',
             err=True,
         )
-    if left_out and not (loaded["nodes"] or loaded["relationships"]):
-        context.exit(1)
-    if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
-        context.exit(3)
+    if left_out and not has_added and "update" not in loaded:
+        click.get_current_context().exit(1)
 
 
 @click.command(name="export")
@@ -452,35 +503,6 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
         done(f"Exported {elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
 
 
-def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
-    """Name the files that were imported before, and say how to start over. In a terminal, ask whether to go on."""
-    from memoradb.bulk.files.file_groups import split_object
-    from memoradb.bulk.files.urls import is_url
-    from memoradb.bulk.files.workbooks import split_workbook
-    from memoradb.bulk.hints import shell_word
-    from memoradb.core.errors import ArgumentError
-    from memoradb.sharing import bulk
-
-    read = dict.fromkeys((split_object(file) or (file,))[0] for file in files)
-    paths: list[str | Path] = [Path(file) for file in read if os.path.isfile(file) or split_workbook(file)]
-    paths += filter(is_url, read)
-    try:
-        before = bulk.run(place, "imported_before", {"path": paths}, lambda *_: None)
-    except ArgumentError:  # the import will say what is wrong with a file
-        return
-    for file in (repeated := before["files"]):
-        click.echo(printable(f"{file} was imported before. Importing it again doubles its rows.", keep=""), err=True)
-    if interrupted := before.get("interrupted"):
-        warning = f"An import of {interrupted[0]} did not finish. Starting over doubles the rows that it loaded."
-        click.echo(printable(f"{warning} If nothing has changed, --resume continues it.", keep=""), err=True)
-    doubles = bool(repeated or interrupted)
-    if doubles or (is_default and before.get("has_nodes")):
-        way = f"add --data {shell_word(_unused_beside(place))}, or delete {place} if it holds nothing else"
-        click.echo(printable(f"This import adds to what {place} holds. To start over, {way}.", keep=""), err=True)
-    if doubles and sys.stdin.isatty() and sys.stderr.isatty():
-        click.confirm("Import again?", abort=True, err=True)
-
-
 def _arguments(operation: str, source_kind: str, options: dict[str, Any]) -> dict[str, Any]:
     """Return the given options as arguments of an import method, and warn of each that the method does not take.
 
@@ -532,13 +554,6 @@ def _mention_scripts(files: Sequence[str], place: str, refuses: bool) -> None:
     if refuses and len(ways) == len(files):
         raise click.UsageError(text)
     click.echo(text, err=True)
-
-
-def _unused_beside(place: str) -> str:
-    """Return a name such as ``graph-2.memoradb``."""
-    stem, ending = os.path.splitext(os.path.normpath(place) if os.path.basename(place) != "." else IMPORTED)
-    names = (f"{re.sub(r'-[0-9]$', '', stem)}-{number}{ending}" for number in itertools.count(2))
-    return next(name for name in names if not os.path.lexists(name))
 
 
 def _exists(path: str) -> bool:

@@ -18,6 +18,9 @@ from memoradb.clients.declaration import Kept
 from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
 from memoradb.core.text_files import Undecodable
+from memoradb.documents import pages
+from memoradb.documents.markup import NOTION_ID, PLACEHOLDER, with_code_marked
+from memoradb.documents.outlines import parts, pieces
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.memory.transfer.declarations import Document
@@ -27,11 +30,9 @@ from .decoding import NAME_ENCODING, NOT_TEXT, decode
 from .deleted_folders import DeletedFolders
 from .deleted_notes import ENTRY, Listing
 from .files import READ_ERRORS, File
-from .formats import notes, pages
+from .formats import notes
 from .formats.chats import is_chat
 from .formats.documents import Reading
-from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
-from .formats.outlines import parts, pieces
 from .markdown import is_export
 from .rule_files import RuleFile
 

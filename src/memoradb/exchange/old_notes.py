@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from memoradb.documents.outlines import TEXT_MAX
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.headings import HAS_TIME
@@ -13,7 +14,6 @@ from memoradb.memory.schema import FORGOTTEN
 
 from .capturing import find_erased
 from .formats.documents import Reading
-from .formats.outlines import TEXT_MAX
 
 _HELD: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN 1 LIMIT 1"
 _OLD: Final = f"""\

@@ -17,6 +17,7 @@ from memoradb.clients.reading.records import json_object
 from memoradb.core.errors import ArgumentError
 from memoradb.core.repository import is_git_directory
 from memoradb.core.text_files import Undecodable, decode_leniently
+from memoradb.documents.pages import Unreadable
 from memoradb.memory.transfer.declarations import Document
 
 from . import history, json_lines, past_sessions
@@ -41,7 +42,6 @@ from .formats import (
     whatsapp,
 )
 from .formats.documents import Reading
-from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
 from .layouts import SPARE, Layout
 from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes, as_note, without_extra

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from memoradb.core.text_files import Undecodable
+from memoradb.documents.paragraphs import with_line_feeds
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.remind import BRIEFING_BYTES
 from memoradb.memory.text.normalising import fold
@@ -22,7 +23,6 @@ from .decoding import decode
 from .files import READ_ERRORS, File, on_disk
 from .formats.documents import Reading
 from .formats.notes import Vault
-from .formats.paragraphs import with_line_feeds
 from .formats.rules import Rule, RuleList, Shape, former_text, group_rules, rule_text, split_rules
 
 DEPTH_MAX: Final = 10

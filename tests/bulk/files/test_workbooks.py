@@ -113,13 +113,12 @@ def test_declared_tables_are_read_without_remarks_and_totals(db):
     assert "only the declared table A2:B4" in "\n".join(notes)
 
 
-def test_the_command_says_beforehand_that_an_edited_workbook_would_double_its_rows():
+def test_the_command_refuses_to_double_the_rows_of_an_edited_workbook():
     save(Orders=[["item"], ["tea"]])
-    assert "doubles" not in memoradb("import", "shop.xlsx").stderr
+    assert memoradb("import", "shop.xlsx").exit_code == 0
     save(Orders=[["item"], ["tea"], ["rice"]])
-    lines = memoradb("import", "shop.xlsx").stderr.splitlines()
-    assert "doubles its rows" in lines[0]
-    assert sum(line.startswith("Importing:") for line in lines) <= 2
+    assert "could double rows" in str(memoradb("import", "shop.xlsx").exception)
+    assert "Added 1 node" in memoradb("import", "shop.xlsx", "--update", "--key", "item").stderr
 
 
 @pytest.mark.parametrize("word", ["Sheet", "Tabelle"])

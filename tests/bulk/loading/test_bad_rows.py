@@ -7,11 +7,13 @@ from memoradb.bulk.values.bad_row import BadRow
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
 
 
-def test_going_on_with_less_tolerance_than_there_were_bad_rows_ends_at_the_next_one():
-    rows = BadRows(None, 1)
-    rows.begin(count=5)
-    with pytest.raises(TooManyBadRows, match="f:7: x"):
-        rows.take([BadRow("f", 7, "x"), BadRow("f", 8, "y")])
+def test_a_refusal_counts_all_rows_and_shows_the_first_of_each_kind():
+    rows = BadRows(None, 2)
+    rows.take([BadRow("f", 7, "x 1"), BadRow("f", 8, "x 2")])
+    rows.check()
+    rows.take([BadRow("f", 9, "y")])
+    with pytest.raises(TooManyBadRows, match=r"3 rows are bad.*\n  f:7: x 1 \(and 1 more like it\)\n  f:9: y"):
+        rows.check()
 
 
 def test_a_file_that_is_imported_is_not_written_over(db, tmp_path):

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 import memoradb
 from memoradb.bulk.loading import fitting
-from memoradb.bulk.loading.graph_import import GraphImport
+from memoradb.bulk.loading.ledger import Ledger
 from memoradb.cli.main import commands
 from memoradb.core import serde
 from memoradb.core.errors import DiskFull, MemoryLimitExceeded, ReadOnlyDatabase
@@ -51,21 +51,21 @@ def outcome(db: memoradb.Database, files: dict) -> tuple:
 def test_each_row_is_loaded_once_wherever_the_disk_fills_up(tmp_path, files, monkeypatch, first, second) -> None:
     with memoradb.open(None) as db:
         expected = outcome(db, files)
-    commit = GraphImport._commit
+    commit = Ledger.commit
     stopped_within = set()
     for stop in count(1, 4):
         commits = count()
 
-        def failing(job, transaction, done, commits=commits, stop=stop):
+        def failing(ledger, writer, record, commits=commits, stop=stop):
             if next(commits) == stop:
-                if job._done.pending_rows:
-                    stopped_within.add(job._done.relationship_parts)
+                if (attempt := ledger.record.attempt) and attempt.progress.pending_rows:
+                    stopped_within.add(attempt.progress.relationship_parts)
                 raise DiskFull("The disk is full.")
-            commit(job, transaction, done)
+            commit(ledger, writer, record)
 
         path = tmp_path / f"db{stop}"
         with monkeypatch.context() as patch, memoradb.open(path, memory_limit=first, durability="relaxed") as db:
-            patch.setattr(GraphImport, "_commit", failing)
+            patch.setattr(Ledger, "commit", failing)
             try:
                 assert outcome(db, files) == expected
                 break

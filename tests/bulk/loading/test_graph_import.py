@@ -18,9 +18,9 @@ def test_a_constraint_of_the_graph_ends_the_import_and_can_be_mended(db, tmp_pat
     path = rows(tmp_path / "n.csv", ":ID,name\n" + "".join(f"{i},n{i}\n" for i in range(12)))
     with pytest.raises(ConstraintError, match="n7") as caught:
         db.import_csv(nodes={"P": path})
-    assert "n.csv:" in (caught.value.hint or "") and "can be resumed" in (caught.value.hint or "")
+    assert "n.csv:" in (caught.value.hint or "") and "Nothing was imported" in (caught.value.hint or "")
     db.execute("MATCH (p:P {name: 'n7'}) DELETE p")
-    assert db.import_csv(nodes={"P": path}, resume=True).resumed >= 1
+    assert db.import_csv(nodes={"P": path}).nodes == 12
     assert db.execute("MATCH (p:P) RETURN count(DISTINCT p.name), count(*)").rows == [(12, 12)]
 
 

@@ -10,12 +10,15 @@ import numpy as np
 import pytest
 
 from memoradb.bulk.files import blocks
-from memoradb.bulk.loading.bad_rows import BadRows
-from memoradb.bulk.loading.graph_import import GraphImport, Report
+from memoradb.bulk.import_options import ImportOptions
+from memoradb.bulk.loading.engine_graph import EngineGraph
+from memoradb.bulk.loading.following import Following
+from memoradb.bulk.loading.graph_import import Report
 from memoradb.bulk.mapping.header import Group
 from memoradb.bulk.planning.links import Links
 from memoradb.bulk.readers.csv.options import CsvOptions
 from memoradb.bulk.readers.csv.reader import CsvReader
+from memoradb.bulk.running import Input, run_import
 from memoradb.bulk.sources.tables import planned_source
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
@@ -43,8 +46,9 @@ def opened(disk: MemoryVfs) -> Engine:
 
 def load(engine: Engine, files: list[str], report: Report = None) -> None:
     groups = [Group(files[:1], (), relationships=False), Group(files[1:], (), relationships=True)]
-    source = planned_source(CsvReader(CsvOptions()), groups, Links())
-    GraphImport(engine, source, bad_rows=BadRows(None, 99), resume=True, report=report).run()
+    input = Input.of_tables(planned_source(CsvReader(CsvOptions()), groups, Links()))
+    options = ImportOptions(bad_tolerance=99, progress=report, following=Following("files"))
+    run_import(EngineGraph(engine), lambda types: input, options.run())
 
 
 def graph(engine: Engine) -> tuple[Counter[Any], Counter[Any]]:

@@ -213,13 +213,13 @@ def test_a_key_that_is_null(db, tmp_path, small_parts):
     path = a_file(tmp_path, {"id": [0, 1, 2, 3, None, 5]})
     with pytest.raises(ArgumentError, match="Row 4: the key `id` is null"):
         db.import_parquet(path, label="P", key="id")
-    assert db.execute("MATCH (p:P) RETURN p.id AS id").column("id") == [0, 1, 2]
+    assert not db.execute("MATCH (p) RETURN p").rows and not db.execute("SHOW CONSTRAINTS").rows
 
 
-def test_a_key_that_comes_twice_in_the_file(db, tmp_path, small_parts):
-    path = a_file(tmp_path, {"id": [0, 1, 2, 3, 4, 3]})
-    with pytest.raises(UniqueViolation, match=r"Row 5: `id` is 3, which row 3 has"):
-        db.import_parquet(path, label="P", key="id")
+def test_a_key_that_comes_twice_in_a_frame(db, small_parts):
+    table = pytest.importorskip("pyarrow").table({"id": [0, 1, 2, 3, 4, 3]})
+    with pytest.raises(UniqueViolation, match=r"(?s)Row 5: `id` is 3, which row 3 has.*the parts before it are"):
+        db.import_arrow(table, label="P", key="id")
     assert db.execute("MATCH (p:P) RETURN p.id AS id").column("id") == [0, 1, 2]
     # Nothing of the failed part is in the index: its keys are free.
     db.execute("CREATE (:P {id: 3}), (:P {id: 4})")
@@ -251,8 +251,8 @@ def test_an_end_without_node(db, tmp_path, small_parts, keys, side):
     path = a_file(tmp_path, columns, "r.parquet")
     with pytest.raises(EntityNotFound, match=rf"Row 4: there is no node \(:P {{id}}\) for `{side}` = ") as caught:
         db.import_parquet(path, type="R", source=("P", "id", "a"), target=("P", "id", "b"))
-    assert "parts before it" in (caught.value.hint or "")
-    assert count(db, "()-[:R]->()") == 3
+    assert "Nothing was imported" in (caught.value.hint or "")
+    assert count(db, "()-[:R]->()") == 0
 
 
 def test_an_end_that_is_null_or_of_another_type(db, tmp_path):

@@ -16,7 +16,7 @@ import memoradb
 from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.bulk.sources import graphml
-from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
+from memoradb.core.errors import ConfigurationError, TooManyBadRows
 from memoradb.storage.opening.check import check
 from tests.bulk.graph_content import content
 
@@ -104,45 +104,82 @@ def test_an_import_stopped_after_any_part_goes_on_and_gives_the_same_graph(form,
                 done.relationships,
                 done.bad_rows,
             )
-            assert load(db, resume=True).nodes == done.nodes  # it is finished: nothing happens
+            assert load(db, resume=True).nodes == 0  # it is finished: nothing happens
             assert content(db) == wanted
         if form == "csv":
             assert (tmp_path / "bad.csv").read_text() == bad
 
 
-def test_an_interrupted_import_is_not_begun_anew_by_mistake(tmp_path, small_parts):
+@pytest.mark.parametrize("resume", [None, False])
+def test_an_interrupted_import_says_so_and_goes_on_or_starts_over_without_doubles(tmp_path, small_parts, resume):
     load = importer("csv", tmp_path)
-    with memoradb.open(None) as db:
-        with pytest.raises(Stop):
+    with memoradb.open(None) as db, memoradb.open(None) as whole:
+        with pytest.raises(Stop) as caught:
             load(db, progress=stopping_after(2))
-        before = db.execute("MATCH (n) RETURN count(*)").value()
-        with pytest.raises(ConfigurationError, match=r"interrupted after \d+ nodes") as caught:
-            load(db)
-        assert "resume=True" in (caught.value.hint or "")
-        done = load(db, resume=False)
-        assert db.execute("MATCH (n) RETURN count(*)").value() == before + done.nodes
-        # Without resume, a finished import runs again.
-        assert load(db).nodes == done.nodes
-        assert db.execute("MATCH (n) RETURN count(*)").value() == before + 2 * done.nodes
+        assert "unfinished" in caught.value.__notes__[0]
+        assert load(db, resume=resume).resumed == (2 if resume is None else 0)
+        load(whole)
+        assert content(db) == content(whole)
 
 
-def test_a_change_of_the_files_or_options_is_another_import(tmp_path, small_parts):
-    load = importer("csv", tmp_path)
-    with memoradb.open(None) as db:
+@pytest.mark.parametrize("change", ["options", "file", "same size"])
+def test_after_a_change_the_unfinished_import_is_taken_back(tmp_path, small_parts, monkeypatch, change):
+    monkeypatch.setattr("memoradb.bulk.sources.identity.file_identity", lambda path: [path])  # as if no sample differed
+    load, path = importer("csv", tmp_path), tmp_path / "n.csv"
+    options = {"id_type": "integer"} if change == "options" else {}
+    with memoradb.open(None) as db, memoradb.open(None) as whole:
         with pytest.raises(Stop):
-            load(db, progress=stopping_after(2))
-        load(db, id_type="string", array_delimiter="|")
-        (tmp_path / "n.csv").write_text((tmp_path / "n.csv").read_text() + "77,77,C\n")
-        assert load(db, resume=True).resumed == 0
+            load(db, progress=stopping_after(3))
+        if not options:
+            path.write_text(path.read_text().replace("1,1,B", "1,2,B" if change == "same size" else "1,100,B"))
+        assert load(db, **options) == load(whole, **options)
+        assert content(db) == content(whole)
 
 
-def test_resuming_with_more_tolerance_keeps_what_was_loaded(tmp_path, small_parts):
+@pytest.mark.parametrize(
+    ("statement", "cause"),
+    [
+        ("MATCH (n {x: 1}) SET n.seen = true", "changed"),
+        ("MATCH (n {x: 1}) SET n:Seen", "changed"),
+        ("MATCH (n {x: 1}) CREATE (:Own)-[:LIKES]->(n)", "linked"),
+        ("CREATE (n:Own) SET n.x = 1", None),
+        ("MATCH (n {x: 1}) DELETE n", None),
+    ],
+)
+@pytest.mark.parametrize("is_meanwhile", [False, True])
+def test_what_others_have_touched_is_not_taken_back(tmp_path, small_parts, statement, cause, is_meanwhile):
+    load, stop = importer("csv", tmp_path), stopping_after(3)
+    with memoradb.open(None) as db:
+        pending = [statement]
+
+        def report(*told):
+            if is_meanwhile and pending:
+                db.execute(pending.pop())
+            stop(*told)
+
+        with pytest.raises(Stop):
+            load(db, progress=report)
+        if pending:
+            db.execute(statement)
+        before = content(db)
+        if cause:
+            with pytest.raises(ConfigurationError, match=rf"(?s){cause} since.*update=True"):
+                load(db, resume=False)
+            assert content(db) == before
+        load(db, resume=False, update=bool(cause))
+        assert db.execute("MATCH (n) WHERE n.k IS NOT NULL RETURN count(*), count(DISTINCT n.k)").rows == [(36, 36)]
+        assert bool(db.execute("MATCH (n) WHERE n.seen OR n:Seen OR n:Own RETURN n").rows) == (
+            "DELETE" not in statement
+        )
+
+
+def test_a_refused_import_leaves_nothing_and_counts_all_bad_rows(tmp_path, small_parts):
     files = csv_files(tmp_path)
     with memoradb.open(None) as db, memoradb.open(None) as whole:
-        with pytest.raises(TooManyBadRows):
+        with pytest.raises(TooManyBadRows, match=r"(?s)12 rows are bad.*n\.csv:5: .*Nothing was imported"):
             db.import_csv(**files, bad_tolerance=2)
-        assert db.import_csv(**files, bad_tolerance=999, resume=True).resumed > 0
-        whole.import_csv(**files, bad_tolerance=999)
+        assert content(db) == content(whole) and not db.storage.snapshot().notes
+        assert db.import_csv(**files, bad_tolerance=12) == whole.import_csv(**files, bad_tolerance=999)
         assert content(db) == content(whole)
 
 
@@ -186,20 +223,6 @@ def test_a_node_that_was_deleted_meanwhile_ends_the_import(tmp_path, small_parts
             load(db, resume=True)
 
 
-def test_files_that_changed_under_an_import_are_noticed(tmp_path, small_parts, monkeypatch):
-    files = csv_files(tmp_path)
-    monkeypatch.setattr(
-        "memoradb.bulk.sources.identity.file_identity", lambda path: [path]
-    )  # hide the change of content
-    with memoradb.open(None) as db:
-        with pytest.raises(Stop):
-            db.import_csv(**files, bad_tolerance=999, progress=stopping_after(3))
-        lines = files["nodes"].read_text().splitlines(keepends=True)
-        files["nodes"].write_text("".join([lines[0], *lines[3:]]))
-        with pytest.raises(ArgumentError, match="not those that the interrupted import read"):
-            db.import_csv(**files, bad_tolerance=999, resume=True)
-
-
 LOADER = """
 import sys
 import memoradb
@@ -210,7 +233,7 @@ with memoradb.open(data) as db:
     def report(what, share):
         print(f"{share:.3f}", flush=True)
     done = db.import_csv(
-        nodes=nodes, relationships=edges, resume=True, bad_tolerance=10_000, bad_rows=bad, progress=report
+        nodes=nodes, relationships=edges, bad_tolerance=10_000, bad_rows=bad, progress=report
     )
     print("done", done.nodes, done.relationships, done.bad_rows, flush=True)
 """

@@ -11,10 +11,10 @@ import pytest
 import memoradb
 from memoradb.bulk.files import blocks
 from memoradb.bulk.loading import fitting
-from memoradb.bulk.loading.graph_import import GraphImport
+from memoradb.bulk.loading.ledger import Ledger
 from memoradb.bulk.mapping import plan_file
 from memoradb.bulk.readers.arrow import tables
-from memoradb.core.errors import ArgumentError, DiskFull, TooManyBadRows
+from memoradb.core.errors import ArgumentError, DiskFull
 from tests.bulk.graph_content import content
 from tests.bulk.saved_tables import write_plan
 
@@ -165,17 +165,15 @@ def test_keys_of_several_columns_join_as_in_pandas(db, form, reader):
     assert any("(:Course)-[:HAS]->(:Student)  by `module` + `term`" in note for note in done.notes)
 
 
-def test_a_key_that_names_no_row_is_bad_unless_the_link_expects_that(db, form):
+def test_a_key_that_names_no_row_gets_a_warning_unless_the_link_expects_that(db, form):
     link = 'foreign_keys = [{type = "IN", from = "Student", column = ["module", "term"], to = "Course"%s}]'
     students = [*STUDENTS, {"module": "C", "term": 1, "student": 9}]
-    with (
-        pytest.raises(TooManyBadRows, match=r"there is no node \('C', '1'\) in `Course`"),
-        memoradb.open(None) as other,
-    ):
-        other.import_plan(write_plan(form, SCHOOL + link % "", courses=COURSES, students=students))
+    with memoradb.open(None) as other:
+        warned = other.import_plan(write_plan(form, SCHOOL + link % "", courses=COURSES, students=students))
+    assert "in 1 row: " in "".join(warned.notes) and "there is no node ('C', '1') in `Course`" in "".join(warned.notes)
     done = db.import_plan(write_plan(form, SCHOOL + link % ", skip_unknown = true", courses=COURSES, students=students))
-    assert (done.relationships, done.bad_rows) == (len(STUDENTS), 0)
-    assert "`IN`: `skip_unknown` left out 1 row without a known node" in done.notes
+    assert (done.relationships, done.bad_rows) == (len(STUDENTS), 0) and done == warned
+    assert "`IN`: `skip_unknown` left out 1 row without a known node" in done.notes and "warning" not in str(done.notes)
 
 
 def test_a_part_of_a_key_may_be_written_as_pandas_does_beside_missing_values(db):
@@ -391,20 +389,20 @@ def test_an_interrupted_import_is_resumed_under_another_memory_limit(monkeypatch
     with memoradb.open(None) as db:
         db.import_plan(plan)
         expected = content(db)
-    commit = GraphImport._commit
+    commit = Ledger.commit
     for stop in count(1, 5):
         commits = count()
 
-        def failing(job, transaction, done, commits=commits, stop=stop):
+        def failing(ledger, writer, record, commits=commits, stop=stop):
             if next(commits) == stop:
                 raise DiskFull("The disk is full.")
-            commit(job, transaction, done)
+            commit(ledger, writer, record)
 
         with (
             monkeypatch.context() as patch,
             memoradb.open(f"db{stop}", memory_limit="700kB", durability="relaxed") as db,
         ):
-            patch.setattr(GraphImport, "_commit", failing)
+            patch.setattr(Ledger, "commit", failing)
             try:
                 db.import_plan(plan)
                 assert content(db) == expected and stop > 6

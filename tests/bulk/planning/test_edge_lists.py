@@ -102,7 +102,7 @@ def test_a_row_with_an_empty_endpoint_is_reported_and_creates_no_node(db, reader
 
 def test_the_floats_that_pandas_writes_beside_a_missing_endpoint_are_ids(db):
     db.import_csv(saved("from,to\n1,2.0\n2,3.0\n4,\n"), bad_tolerance=1)
-    db.import_jsonl(saved('{"from": [1, 2, 4], "to": [2.0, 3.0, NaN]}', "knows.json"), bad_tolerance=1)
+    db.import_jsonl(saved('{"from": [1, 2, 4], "to": [2.0, 3.0, NaN]}', "knows.json"), bad_tolerance=1, append=True)
     assert edges(db) == [(1, 2), (1, 2), (2, 3), (2, 3)] and db.execute("MATCH (n) RETURN count(*)").value() == 6
 
 

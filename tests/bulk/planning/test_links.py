@@ -75,7 +75,7 @@ def test_foreign_keys(db, load):
     keys = ["UNDER=Person.boss:Person", "IN=Person.city_id:City"]
     done = load({"Person": PEOPLE + "Twin,2,2,1\nCy,3,9,\n", "City": CITIES}, foreign_keys=keys, bad_tolerance=2)
     assert edges(db) == [("Ana", "IN", "Lund"), ("Bo", "UNDER", "Ana")]
-    assert "there already" in done.reasons[0] and "no node '9'" in done.reasons[1]
+    assert "there already" in done.reasons[0] and "no node '9'" in "".join(done.notes)
 
 
 def test_a_match_may_be_written_as_in_the_command(db, load):

@@ -95,7 +95,7 @@ def test_keys_that_lost_their_zeros_in_one_table_are_named_as_the_cause(db, load
 
 def test_a_table_without_a_unique_column_is_linked_by_its_rows(db, load):
     tables = {"people": PEOPLE, "tips": "person_id,name\n1,x\n1,y\n,z\n2,x\n"}
-    assert "(:Tips)-[:HAS_PERSON]->(:People)" in said(load(tables))
+    assert "(:Tips)-[:HAS_PERSON]->(:People)" in said(load(tables, dry_run=True))
     assert load(tables, foreign_keys="TO=Tips.person_id:People", key="Tips=:ROW").nodes == 7
     assert edges(db) == [("x", "TO", "Ana"), ("x", "TO", "Bo"), ("y", "TO", "Ana")]
     with pytest.raises(ConfigurationError, match="Nothing can refer to `People`"):
@@ -119,22 +119,21 @@ def test_a_first_column_that_repeats_costs_no_rows_unless_it_is_chosen_or_referr
     tables = {"regions": REGIONS, "years": YEARS}
     assert load(tables, foreign_keys=OF_REGION, key="Regions=name").nodes == 5
     assert edges(db) == [("x", "OF", "Peru"), ("y", "OF", "Peru"), ("z", "OF", "Chad")]
-    assert load(tables, foreign_keys=OF_REGION, key=["Regions=name", "Years=country"], bad_tolerance=1).bad_rows == 1
-    done = load(tables, foreign_keys=[OF_REGION, "IN=Regions.name:Years"], key="Regions=name", bad_tolerance=1)
+    assert load(tables, foreign_keys=OF_REGION, key=["Regions=name", "Years=country"], dry_run=True).bad_rows == 1
+    done = load(tables, foreign_keys=[OF_REGION, "IN=Regions.name:Years"], key="Regions=name", dry_run=True)
     assert done.bad_rows == 1 and ":ROW" not in said(done)
 
 
-@pytest.mark.parametrize(
-    ("years", "hint"),
-    [
-        (YEARS, 'with key="Regions=name"'),
-        (YEARS + "Mars,w\n", 'with key="Regions=name"'),
-        ("id,country\n1,PE\n1,PE\n1,TD\n", 'with key="Years=:ROW"'),
-    ],
-)
-def test_a_default_key_that_causes_bad_rows_is_named_instead_of_the_tolerance(load, years, hint):
-    tables = {"regions": REGIONS, "years": years}
+@pytest.mark.parametrize("years", [YEARS, YEARS + "Mars,w\n"])
+def test_a_default_key_that_no_value_names_is_pointed_out(load, years):
+    assert 'with key="Regions=name"' in said(
+        load({"regions": REGIONS, "years": years}, foreign_keys=OF_REGION, dry_run=True)
+    )
+
+
+def test_a_default_key_that_causes_bad_rows_is_named_instead_of_the_tolerance(load):
+    tables, hint = {"regions": REGIONS, "years": "id,country\n1,PE\n1,PE\n1,TD\n"}, 'with key="Years=:ROW"'
     with pytest.raises(ArgumentError) as caught:
         load(tables, foreign_keys=OF_REGION, bad_tolerance=1)
     assert hint in str(caught.value) and "bad_tolerance" not in str(caught.value)
-    assert hint in said(load(tables, foreign_keys=OF_REGION, bad_tolerance=9, resume=False))
+    assert hint in said(load(tables, foreign_keys=OF_REGION, bad_tolerance=9))

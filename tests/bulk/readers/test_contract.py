@@ -7,6 +7,7 @@ import pytest
 
 from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.arrow import tables
+from memoradb.bulk.readers.documents import DocumentReader
 from memoradb.bulk.readers.table import Expectation, Form, Scan, Wanted
 from memoradb.bulk.values.column_types import ColumnType
 from memoradb.core.errors import ArgumentError
@@ -47,7 +48,8 @@ def cells_of(batch):
 
 
 def test_every_reader_is_tested(resources):
-    assert {type(open_table(form, ROWS, resources)[0]) for form in SAVERS} == reader_classes()
+    """Documents have only their own two tables, so ``test_documents`` checks that reader."""
+    assert {type(open_table(form, ROWS, resources)[0]) for form in SAVERS} == reader_classes() - {DocumentReader}
 
 
 def test_all_rows_come_once_and_in_order_in_the_forms_that_were_asked_for(table):

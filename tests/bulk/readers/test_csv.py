@@ -27,7 +27,7 @@ def write(path: Path, text: str) -> Path:
 
 def people(db: memoradb.Database, text: str, tmp_path: Path, **options: Any) -> list[dict[str, Any]]:
     """Import CSV text and return the nodes' properties in file order."""
-    db.import_csv(nodes=write(tmp_path / "n.csv", text), **options)
+    db.import_csv(nodes=write(tmp_path / "n.csv", text), append=True, **options)
     return [n.properties for n in db.execute("MATCH (n) RETURN n ORDER BY id(n)").column("n")]
 
 
@@ -45,6 +45,7 @@ def test_nodes_and_relationships_with_spaces_labels_and_types(db, tmp_path, read
     db.import_csv(nodes={"Person:Actor": actors}, delimiter="|")
     with pytest.raises(TooManyBadRows, match="there is no node 'keanu' in `Actor`"):
         db.import_csv(nodes=movies, relationships={"PLAYED": roles})
+    db.import_csv(nodes=movies)
     db.import_csv(
         relationships={"PLAYED": roles}, match={"Actor": ("Person", "key"), "Movie": ("Movie", "id")}, bad_tolerance=9
     )
@@ -167,7 +168,7 @@ def test_blank_lines_marks_of_order_and_other_encodings(db, tmp_path, reader):
     assert db.import_csv(nodes=tmp_path / "latin.csv", encoding="latin-1").nodes == 1
     assert db.execute("MATCH (n) WHERE n.a STARTS WITH 'Ä' OR n.b = 4 RETURN count(*)").value() == 2
     with pytest.raises(TooManyBadRows, match=r"latin\.csv:2: the row is not UTF-8"):
-        db.import_csv(nodes=tmp_path / "latin.csv", encoding="utf-8")
+        db.import_csv(nodes=tmp_path / "latin.csv", encoding="utf-8", append=True)
     for encoding in ("klingon", "base64", "rot13"):
         with pytest.raises(ArgumentError, match=f"no character encoding '{encoding}'"):
             db.import_csv(nodes=tmp_path / "latin.csv", encoding=encoding)
@@ -272,14 +273,12 @@ def test_all_bad_rows_are_counted_and_written_to_a_file(db, tmp_path, reader):
     ]
 
 
-def test_one_bad_row_too_many_ends_the_import_and_keeps_the_parts_before(db, tmp_path, monkeypatch, reader):
+def test_one_bad_row_too_many_refuses_the_import(db, tmp_path, monkeypatch, reader):
     monkeypatch.setattr(blocks, "BLOCK_BYTES", 30)
     text = ":ID,a:int\n" + "".join(f"{i},{i if i % 10 else 'x'}\n" for i in range(40))
-    with pytest.raises(TooManyBadRows, match=r"n\.csv:22: .*Only 2 bad rows are tolerated") as caught:
-        people(db, text, tmp_path, bad_tolerance=2)
-    assert "can be resumed" in (caught.value.hint or "")
-    kept = db.execute("MATCH (n) RETURN n.a ORDER BY n.a").column("n.a")
-    assert kept and kept == [i for i in range(20) if i % 10][: len(kept)]
+    with pytest.raises(TooManyBadRows, match=r"4 rows are bad, and only 3 may be:\n .*n\.csv:2: "):
+        people(db, text, tmp_path, bad_tolerance=3)
+    assert not db.execute("MATCH (n) RETURN n").rows
     with pytest.raises(ConfigurationError, match="not negative"):
         people(db, text, tmp_path, bad_tolerance=-1)
     with pytest.raises(ConfigurationError, match="cannot be written"):

@@ -25,7 +25,7 @@ def properties(db):
 
 def load(db, content, **options):
     Path("n.csv").write_bytes(content if isinstance(content, bytes) else content.encode())
-    return "\n".join(db.import_csv(nodes={"P": "n.csv"}, **options).notes)
+    return "\n".join(db.import_csv(nodes={"P": "n.csv"}, append=True, **options).notes)
 
 
 @pytest.mark.parametrize(
@@ -208,11 +208,6 @@ def test_a_part_with_another_header_is_not_read_as_data(db):
     Path("2.csv").write_text("id,town\n2,Lund\n")
     db.import_csv(nodes="*.csv")
     assert properties(db) == [{"id": 1, "name": "Ana"}, {"id": 2, "town": "Lund"}]
-
-
-def test_a_second_import_of_the_same_content_says_so(db):
-    assert "already imported" not in load(db, CLEAN)
-    assert "already imported" in db.import_csv(nodes={"Q": Path("n.csv").rename("copy.csv")}).notes[-1]
 
 
 @pytest.mark.parametrize(("dates", "day"), [("day-first", date(2025, 4, 3)), ("month-first", date(2025, 3, 4))])

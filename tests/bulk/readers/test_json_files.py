@@ -54,7 +54,7 @@ def test_an_array_is_streamed_and_only_its_records_are_limited(db, tmp_path, mon
     db.import_jsonl(saved(tmp_path, PEOPLE * 50), label="P", progress=lambda _, share: shares.append(share))
     assert people(db) == PEOPLE * 50 and len(shares) > 20 and shares[-1] == 1
     with pytest.raises(LimitError, match="more than 300 bytes"):
-        db.import_jsonl(saved(tmp_path, [{"a": "x" * 2000}]), label="P")
+        db.import_jsonl(saved(tmp_path, [{"a": "x" * 2000}]), label="Q")
 
 
 @pytest.mark.parametrize(

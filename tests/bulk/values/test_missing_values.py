@@ -32,7 +32,7 @@ def test_markers_among_texts_are_counted_in_all_parts(db, tmp_path, monkeypatch,
     run = getattr(db, f"import_{form}")
     (note,) = (note for note in run(nodes={"P": table}).notes if "NULL" in note)
     assert "'NULL' is stored as text in `name` (2 rows); null=\"NULL\" makes" in note
-    assert "stored as text" not in "".join(run(nodes={"P": table}, null="NULL").notes)
+    assert "stored as text" not in "".join(run(nodes={"Q": table}, null="NULL").notes)
 
 
 @pytest.mark.parametrize("first", ["a", 1])

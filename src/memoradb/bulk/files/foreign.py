@@ -16,7 +16,10 @@ _MEMORY: Final = "Import it as memories: memoradb memory import {quoted}"
 _NETWORKX: Final = "Save it as GraphML, or convert it: networkx.write_graphml(networkx.read_%s({path!r}), 'g.graphml')"
 _ENDINGS: Final = {
     ".numbers": ("a spreadsheet of Numbers", "Export it as xlsx or CSV."),
-    **dict.fromkeys((".md", ".markdown"), ("Markdown", _MEMORY)),
+    **dict.fromkeys(
+        (".md", ".markdown"),
+        ("Markdown", f"{_MEMORY}\nFor a graph of passages: memoradb import FOLDER --format documents"),
+    ),
     ".af": ("an export of Letta", _MEMORY),
     ".gexf": ("GEXF", _NETWORKX % "gexf"),
     ".gml": ("GML", _NETWORKX % "gml"),

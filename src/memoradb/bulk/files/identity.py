@@ -1,18 +1,20 @@
-"""Fingerprint input files, so that a resumed import can recognise them.
-
-An import is identified by its parsing options, and by the names, sizes and samples of its files.
-"""
+"""Name a source, and fingerprint its files, so that an import can recognise them."""
 
 from __future__ import annotations
 
+import hashlib
 import os
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, cast
 
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
+from memoradb.core.serde import encode
 
 from .blocks import READ_ERRORS, open_file, size_of
+from .urls import is_url, without_password
 
+_FRAME: Final = "a data frame"
 _SAMPLES: Final = 64
 _SAMPLE_BYTES: Final = 1 << 14
 
@@ -36,3 +38,61 @@ def file_identity(path: str) -> list[object]:
     except READ_ERRORS as error:
         raise ArgumentError(f"{path} cannot be read: {error}.") from error
     return [os.path.basename(path), size, digest(*samples).hex()]
+
+
+def content_hash(path: str) -> bytes:
+    """Return a hash of all of a file, or raise ``ArgumentError``. Processors compute SHA-256 faster than BLAKE2."""
+    try:
+        with open_file(path) as file:
+            return hashlib.file_digest(cast("Any", file), "sha256").digest()
+    except READ_ERRORS as error:
+        raise ArgumentError(f"{path} cannot be read: {error}.") from error
+
+
+def hash_of(tree: object) -> str:
+    """Hash some nested lists and tuples of plain values."""
+
+    def plain(tree: Any) -> Any:
+        return [plain(item) for item in tree] if isinstance(tree, list | tuple) else tree
+
+    return digest(encode(plain(tree))).hex()
+
+
+def source_name(arguments: Mapping[str, Any]) -> str:
+    """Return the name of the source that the arguments of an import method give, or nothing if they are no source.
+
+    >>> source_name({"nodes": {"P": "postgresql://ada:secret@host/shop"}})
+    'P=postgresql://ada@host/shop'
+    >>> source_name({"table": object(), "label": "P"}), source_name({"table": object(), "label": "P", "update": True})
+    ('', 'P=a data frame')
+    """
+    if (given := arguments.get("name")) is not None:
+        return given
+    names = arguments.get("label") or arguments.get("type") or ""
+    inputs = [arguments.get(name) for name in ("path", "table", "directory", "nodes", "relationships")]
+    label = names if isinstance(names, str) else ":".join(names)
+    parts = sorted(set(_named(inputs, label))) or [(label, _FRAME)]  # columns have no argument among these
+    if any(place == _FRAME for _, place in parts) and not arguments.get("update"):
+        return ""
+    return ", ".join(f"{label}={place}" if label else place for label, place in parts)
+
+
+def _named(given: Any, label: str) -> Iterator[tuple[str, str]]:
+    """Yield the label and the place of each input."""
+    if isinstance(given, str | os.PathLike):
+        path = os.fspath(given)
+        yield label, without_password(path) if is_url(path) else portable_path(path)
+    elif isinstance(given, Mapping):
+        for name, group in given.items():
+            yield from _named(group, name)
+    elif isinstance(given, Sequence):
+        for item in given:
+            yield from _named(item, label)
+    elif given is not None:
+        yield label, _FRAME
+
+
+def portable_path(path: str) -> str:
+    """Return a name for a file that means the same in another process, which ``/dev/stdin`` does not."""
+    name = os.path.abspath(path)
+    return os.path.realpath(name) if name.startswith(("/dev/", "/proc/")) else name

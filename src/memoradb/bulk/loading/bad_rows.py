@@ -1,4 +1,4 @@
-"""Count and report the rows that an import skips, and abort when there are too many."""
+"""Count and report the rows that an import skips, and refuse it if there are too many."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from memoradb.storage.disk.vfs import sync_descriptor
 
 from ..files.archives import split_archive
 from ..files.urls import is_url
-from ..hints import Use
+from ..hints import Use, Word
 from ..values.bad_row import BadRow
 
 _HEADER: Final = "file,line,reason,row\n"
@@ -26,8 +26,7 @@ _VALUES: Final = re.compile(r"""'.*'|".*"|\d+""")
 class BadRows:
     """Collects skipped rows and writes them to a CSV report.
 
-    The report is synced before the corresponding part commits, so no row is skipped silently. Resuming an import
-    truncates the report to its size at the last commit.
+    The report is synced before the corresponding part commits, so no row is skipped silently.
     """
 
     def __init__(
@@ -52,35 +51,23 @@ class BadRows:
         self._file: IO[bytes] | None = None
         self._kinds: dict[tuple[str, str], tuple[str, int]] = {}
         self.count = 0
-        self.size = 0
-        """Current size of the report in bytes."""
 
-    def begin(self, count: int = 0, size: int = 0) -> None:
-        """Start a new report, or resume one after ``count`` rows and ``size`` bytes.
+    @property
+    def is_exceeded(self) -> bool:
+        return self.count > self._tolerance
 
-        Raises:
-            ConfigurationError: the file cannot be written.
-        """
-        self.count = count
+    def begin(self) -> None:
+        """Start the report, or raise ``ConfigurationError`` if its file cannot be written."""
         if self._path is None:
             return
         try:
-            known = os.path.exists(self._path) and size > 0
-            self._file = open(self._path, "r+b" if known else "wb")  # noqa: SIM115 - closed by `close`
-            if known:
-                self._file.truncate(size)
-                self.size = self._file.seek(0, os.SEEK_END)
-            else:
-                self.size = self._file.write(_HEADER.encode())
+            self._file = open(self._path, "wb")  # noqa: SIM115 - closed by `close`
+            self._file.write(_HEADER.encode())
         except OSError as error:
             raise ConfigurationError(f"The file for bad rows, {self._path}, cannot be written: {error}.") from error
 
     def take(self, rows: Sequence[BadRow]) -> None:
-        """Record skipped rows.
-
-        Raises:
-            TooManyBadRows: the tolerance is exceeded. The rows are still written to the report.
-        """
+        """Record skipped rows."""
         if not rows:
             return
         self.count += len(rows)
@@ -93,26 +80,21 @@ class BadRows:
             lines = (
                 f"{_quoted(r.file)},{r.line},{_quoted(r.short_reason)},{_quoted(r.row[:_ROW_MAX])}\n" for r in rows
             )
-            self.size += self._file.write("".join(lines).encode("utf-8", "surrogateescape"))
+            self._file.write("".join(lines).encode("utf-8", "surrogateescape"))
             self._file.flush()
             sync_descriptor(self._file.fileno())
-        if self.count > self._tolerance:
-            # If an earlier attempt had a higher tolerance, even the first of these rows exceeds it.
-            row = rows[-min(len(rows), self.count - self._tolerance)]
-            if self._hints:
-                loaded = "Nothing of this part was loaded; the parts before it are."
-                raise TooManyBadRows(f"{row}.", hint="\n".join((*self._hints, loaded)))
-            allowed = (
-                f" Only {self._tolerance:,} bad rows are tolerated; see {Use('bad_tolerance')}."
-                if self._tolerance
-                else ""
-            )
-            first = self.reasons()[0]  # rows that refer to a bad node are bad too, so the first tends to be the cause
-            earlier = f" The first was {first}." if len(self._kinds) > 1 and not first.startswith(str(row)) else ""
-            raise TooManyBadRows(
-                f"{row}.{allowed}{earlier}",
-                hint="Nothing of this part was loaded; the parts before it are, and the import can be resumed.",
-            )
+
+    def check(self, causes: Sequence[str] = ()) -> None:
+        """After the last row, raise ``TooManyBadRows`` if the tolerance is exceeded. ``causes`` are further hints."""
+        if not self.is_exceeded:
+            return
+        rows = "1 row is" if self.count == 1 else f"{self.count:,} rows are"
+        tolerated = f", and only {self._tolerance:,} may be" if self._tolerance else ""
+        listing = "" if self._path else f" {Use('bad_rows', Word('bad.csv'))} lists them."
+        way = f"To leave them out, add {Use('bad_tolerance', self.count)}.{listing}"
+        # A wrong key is the better explanation, and a higher tolerance would only hide it.
+        hint = "\n".join(self._hints or causes) or way
+        raise TooManyBadRows("\n  ".join((f"{rows} bad{tolerated}:", *self.reasons())), hint=hint)
 
     def reasons(self) -> tuple[str, ...]:
         """Return the first skipped row of each kind of reason, with the number of similar rows."""

@@ -1,8 +1,8 @@
 """Fit an import into ``memory_limit``: commit a part in several transactions, and count the map of its keys.
 
-Sources read the same parts under every limit, so the limit changes neither the graph nor what ``resume`` finds. A part
-is committed whole until the limit has refused one. From then on, transactions are sized in bytes from the free memory,
-and checkpoints move what was loaded into files.
+Sources read the same parts under every limit, so the limit changes neither the graph nor what a continued import
+finds. A part is committed whole until the limit has refused one. From then on, transactions are sized in bytes from the
+free memory, and checkpoints move what was loaded into files.
 """
 
 from __future__ import annotations
@@ -24,9 +24,32 @@ FREE_BYTES_MIN: Final = 1 << 20
 
 
 class Fitting:
-    """The memory of one import. Call ``hold_keys(0)`` at its end if it has counted keys."""
+    """The memory of one import. Call ``hold_keys(0)`` at its end. This one knows no limit, as a client does not."""
 
-    def __init__(self, engine: Engine, all_key_bytes: Callable[[], int] = lambda: 0) -> None:
+    def write(
+        self, rows: range, element_bytes: int, columns: Mapping[str, Column], commit: Callable[[range], None]
+    ) -> None:
+        """Call ``commit`` with consecutive ranges that cover ``rows``, and once if there are none.
+
+        ``element_bytes`` and the part's ``columns`` give the size of a row. A refused ``commit`` must change nothing.
+
+        Raises:
+            MemoryLimitExceeded: too little is free even after a checkpoint.
+        """
+        commit(rows)
+
+    def hold_keys(self, size: int) -> None:
+        """Count ``size`` bytes of keys, and of an update's difference, towards the limit, in place of the last size.
+
+        Raises:
+            MemoryLimitExceeded: they do not fit.
+        """
+
+
+class MemoryFitting(Fitting):
+    """Obeys the limit of an engine in this process."""
+
+    def __init__(self, engine: Engine, all_key_bytes: Callable[[], int] = int) -> None:
         """``all_key_bytes`` estimates what the keys will take in the end. It is called only for a refusal."""
         self._all_key_bytes = all_key_bytes
         self._engine = engine
@@ -39,13 +62,6 @@ class Fitting:
     def write(
         self, rows: range, element_bytes: int, columns: Mapping[str, Column], commit: Callable[[range], None]
     ) -> None:
-        """Call ``commit`` with consecutive ranges that cover ``rows``, and once if there are none.
-
-        ``element_bytes`` and the part's ``columns`` give the size of a row. A refused ``commit`` must change nothing.
-
-        Raises:
-            MemoryLimitExceeded: too little is free even after a checkpoint.
-        """
         row_bytes = None
         rows_max = len(rows)
         while True:
@@ -57,7 +73,7 @@ class Fitting:
                 commit(rows[:count])
             except MemoryLimitExceeded as error:
                 if self._is_tight and count <= 1:
-                    error.hint = "One row does not fit. The rows before it are loaded. Raise memory_limit."
+                    error.hint = "One row does not fit. Raise memory_limit."
                     raise
                 if self._is_tight:  # these rows are larger than the average, or another writer took the memory
                     rows_max = count // 2
@@ -84,11 +100,6 @@ class Fitting:
         self._free_after_checkpoint = self._memory.free_bytes
 
     def hold_keys(self, size: int) -> None:
-        """Count ``size`` bytes of keys towards the limit, in place of the last size.
-
-        Raises:
-            MemoryLimitExceeded: they do not fit.
-        """
         growth = size - self._key_bytes
         if growth <= 0:
             self._memory.give_back(-growth)
@@ -98,22 +109,21 @@ class Fitting:
             try:
                 self._memory.take(growth)
             except MemoryLimitExceeded:
-                raise self._refusal() from None
+                raise self._refusal(size) from None
         self._key_bytes = size
 
-    def _refusal(self) -> MemoryLimitExceeded:
+    def _refusal(self, wanted: int = 0) -> MemoryLimitExceeded:
         """Return the error that names the limit which the import needs."""
-        key_bytes = self._all_key_bytes()
+        key_bytes = max(wanted, self._key_bytes, self._all_key_bytes())
         limit = self._memory.limit or 0
         others = max(self._memory.graph_bytes, limit - int(self._memory.free_bytes) - self._key_bytes)
         needed_mb = math.ceil((key_bytes + others + FREE_BYTES_MIN) / 1e6)
         return MemoryLimitExceeded(
-            f"The import needs a memory_limit of at least about {needed_mb}MB, and has {limit:,} bytes. The keys of "
-            f"its nodes take about {key_bytes:,} bytes, and the graph keeps {others:,} in memory so far.",
+            f"The import needs a memory_limit of at least about {needed_mb}MB, and has {limit:,} bytes. Its keys and "
+            f"changes take about {key_bytes:,} bytes, and the graph keeps {others:,} in memory so far.",
             limit="memory_limit",
             value=limit,
-            hint="What was loaded stays. Raise memory_limit, which commands take from MEMORADB_MEMORY_LIMIT. "
-            "An import of a whole graph can then be resumed.",
+            hint="Raise memory_limit, which commands take from MEMORADB_MEMORY_LIMIT.",
         )
 
 

@@ -34,13 +34,8 @@ def require_keys(keys: Column, what: str, first_row: int) -> None:
     raise ArgumentError(
         f"Row {first_row + int(np.argmax(nulls))}: {what} is null. It is missing (None, NaN, NaT, NA or an empty "
         f"string) in {counted_rows(int(missing.sum()))} of {len(keys):,}.",
-        hint=f"{loaded_before(first_row)} Give these rows a key, or leave them out.",
+        hint="Give these rows a key, or leave them out.",
     )
-
-
-def loaded_before(first_row: int) -> str:
-    """Say what a load has stored when its part that begins at ``first_row`` fails."""
-    return "Nothing of this part was loaded; the parts before it are." if first_row else "Nothing was loaded."
 
 
 class KeyLookup:
@@ -97,7 +92,6 @@ class KeyLookup:
             raise EntityNotFound(
                 f"Row {first_row + row}: there is no node {self._what} for `{name}` = {keys.item(row)!r}.",
                 detail="NodeNotFound",
-                hint=loaded_before(first_row),
             )
         return found
 

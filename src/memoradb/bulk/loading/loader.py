@@ -1,25 +1,23 @@
-"""Commit columns as nodes and relationships. Every import writes through here.
+"""Commit columns as new nodes and relationships. Every import that adds rows as it reads them writes through here.
 
-A part is one transaction, or several under a memory limit (see ``fitting``). A failure keeps the earlier ones.
+A part is one transaction, or several under a memory limit (see ``fitting``).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import NamedTuple, Protocol
 
 import numpy as np
 
-from memoradb.core import sections
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import MemoraDBError
-from memoradb.storage.engine import Engine
+from memoradb.core.origin import Origin
 from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES
-from memoradb.storage.transactions.transaction import Transaction
-from memoradb.storage.view import Element
 
 from .fitting import Fitting
+from .graph import Graph, MissingElement, Writer
 
 type Groups = list[tuple[tuple[str, ...], IntArray | None]]
 """The rows of a part by their labels or type, as ``Choice.groups`` yields them. They are created in this order."""
@@ -33,11 +31,19 @@ class Part(NamedTuple):
     columns: Mapping[str, Column]
 
 
+class Made(NamedTuple):
+    """New elements with the same labels or type, and the properties that some of them have."""
+
+    names: tuple[str, ...]
+    ids: IntArray
+    properties: tuple[str, ...]
+
+
 class Journal(Protocol):
     """What an import adds to the transactions of one part. A ``piece`` is a range in the order of creation."""
 
-    def commit(self, transaction: Transaction, piece: range, node_ids: list[IntArray]) -> None:
-        """Commit a piece, with whatever the import records of it. ``node_ids`` has those of each group of nodes."""
+    def commit(self, writer: Writer, piece: range, made: list[Made]) -> None:
+        """Commit a piece, with whatever the import records of it."""
         ...
 
     def explaining(self, piece: range) -> AbstractContextManager[None]:
@@ -52,23 +58,22 @@ class Journal(Protocol):
 class Loader:
     """The writes of one import."""
 
-    def __init__(self, engine: Engine, all_key_bytes: Callable[[], int] = lambda: 0) -> None:
-        self._engine = engine
-        self.fitting = Fitting(engine, all_key_bytes)
+    def __init__(self, graph: Graph, fitting: Fitting, origin: Origin | None = None) -> None:
+        self._graph, self._fitting, self._origin = graph, fitting, origin
 
     def create_nodes(self, part: Part, pending: range, journal: Journal) -> None:
         """Create the nodes of a part that are still ``pending``."""
 
         def commit(piece: range) -> None:
-            with journal.explaining(piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
-                view = transaction.view
-                ids: list[IntArray] = []
+            with journal.explaining(piece), self._graph.begin(self._origin) as writer:
+                made: list[Made] = []
                 for labels, rows in _within(part, piece):
-                    slots = view.create_nodes(part.rows if rows is None else len(rows), labels, _take(part, rows))
-                    ids.append(view.ids(Element.NODE, slots))
-                journal.commit(transaction, piece, ids)
+                    columns = columns_at(part.columns, rows)
+                    ids = writer.create_nodes(labels, part.rows if rows is None else len(rows), columns)
+                    made.append(Made(labels, ids, tuple(columns)))
+                journal.commit(writer, piece, made)
 
-        self.fitting.write(pending, NODE_BYTES, part.columns, commit)
+        self._fitting.write(pending, NODE_BYTES, part.columns, commit)
 
     def create_relationships(
         self, part: Part, sources: IntArray, targets: IntArray, pending: range, journal: Journal
@@ -76,22 +81,20 @@ class Loader:
         """Create the relationships of a part that are still ``pending``, between the nodes with these ids."""
 
         def commit(piece: range) -> None:
-            with journal.explaining(piece), sections.CRITICAL, self._engine.begin(exclusive=True) as transaction:
+            with journal.explaining(piece), self._graph.begin(self._origin) as writer:
+                made: list[Made] = []
                 for (type, *_), rows in _within(part, piece):
-                    starts, ends = (_slots(transaction, ids, rows, journal) for ids in (sources, targets))
-                    transaction.view.create_relationships(type, starts, ends, _take(part, rows))
-                journal.commit(transaction, piece, [])
+                    starts, ends = (ids if rows is None else ids.take(rows) for ids in (sources, targets))
+                    columns = columns_at(part.columns, rows)
+                    try:
+                        ids = writer.create_relationships(type, starts, ends, columns)
+                    except MissingElement as missing:
+                        row = missing.row if rows is None else int(rows[missing.row])
+                        raise journal.missing_node(row, missing.id) from None
+                    made.append(Made((type,), ids, tuple(columns)))
+                journal.commit(writer, piece, made)
 
-        self.fitting.write(pending, RELATIONSHIP_BYTES, part.columns, commit)
-
-
-def _slots(transaction: Transaction, ids: IntArray, rows: IntArray | None, journal: Journal) -> IntArray:
-    slots = transaction.view.slots_of_ids(Element.NODE, ids if rows is None else ids.take(rows))
-    if len(slots) and slots.min() < 0:
-        row = int(np.argmax(slots < 0))
-        row = row if rows is None else int(rows[row])
-        raise journal.missing_node(row, int(ids[row]))
-    return slots
+        self._fitting.write(pending, RELATIONSHIP_BYTES, part.columns, commit)
 
 
 def _within(part: Part, piece: range) -> Iterator[tuple[tuple[str, ...], IntArray | None]]:
@@ -108,14 +111,7 @@ def _within(part: Part, piece: range) -> Iterator[tuple[tuple[str, ...], IntArra
         first += len(rows)
 
 
-def _take(part: Part, rows: IntArray | None) -> Mapping[str, Column]:
-    """Take some rows (None for all) from each column, dropping columns that become all null."""
-    if rows is None:
-        return part.columns
-    found: dict[str, Column] = {}
-    for name, column in part.columns.items():
-        taken = column.take(rows)
-        nulls = taken.nulls()
-        if nulls is None or not nulls.all():
-            found[name] = taken
-    return found
+def columns_at(columns: Mapping[str, Column], rows: IntArray | None) -> dict[str, Column]:
+    """Take some rows (None for all) from each column, dropping the columns in which all of them are null."""
+    taken = columns if rows is None else {name: column.take(rows) for name, column in columns.items()}
+    return {name: column for name, column in taken.items() if (nulls := column.nulls()) is None or not nulls.all()}

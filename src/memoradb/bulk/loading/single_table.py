@@ -1,17 +1,16 @@
 """Load one table or data frame as nodes of a label, or as relationships of a type between nodes that exist.
 
-Unlike an import by a plan, such a load compares keys as MemQL does, skips no row and keeps no note. Errors give the
-zero-based row.
+Unlike an import by a plan, such a load compares keys as MemQL does and skips no row. Errors give the zero-based row.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import ArgumentError, ConstraintError, MemQLError, QueryWarning, TypeMismatch
+from memoradb.core.errors import ArgumentError, MemoraDBError, QueryWarning, TypeMismatch
 from memoradb.core.values import Value
 from memoradb.core.warning import warn_caller
 
@@ -20,37 +19,12 @@ from ..readers.arrow.tables import TableParts
 from ..values.columns import Columns, as_column, as_ids, check_name, named
 from ..values.frames import columns_of, is_pandas
 from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
+from .graph import joined_ids
 from .keys import KeyLookup, blank_rows, require_keys
+from .refusals import is_refusal
+from .table_target import Target
 
 Progress = Callable[[int, int], None] | None
-
-
-class Target(Protocol):
-    """The database that a table is loaded into. ``first_row`` is the number of a part's first row, for errors."""
-
-    has_created_nodes: bool
-
-    def create_constraint(self, label: str, key: str) -> str | None:
-        """Create a uniqueness constraint and return its name, unless there is one."""
-        ...
-
-    def create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
-        """Commit one part of nodes and return their ids."""
-        ...
-
-    def create_relationships(
-        self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
-    ) -> None:
-        """Commit one part of relationships."""
-        ...
-
-    def lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
-        """Return a lookup for at least the ``wanted`` values."""
-        ...
-
-    def settle(self) -> None:
-        """Finish a load."""
-        ...
 
 
 class _Rows(NamedTuple):
@@ -60,6 +34,7 @@ class _Rows(NamedTuple):
     names: Sequence[str]
     pieces: Iterable[tuple[Columns, int]]
     total: int = 0
+    is_one_piece: bool = False
 
 
 class TableLoad:
@@ -67,6 +42,7 @@ class TableLoad:
 
     def __init__(self, target: Target, execute: Execute) -> None:
         self._target = target
+        self._graph = target.graph
         self._execute = execute
 
     # --- nodes
@@ -99,7 +75,7 @@ class TableLoad:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
         with self._unique(labels, key):
             parts = self._create_nodes(labels, key, ready, rows, 0)
-        return [id for ids in parts for id in ids.tolist()]
+        return self._target.final_ids(joined_ids(parts)).tolist()
 
     def _create_nodes(
         self, labels: Sequence[str], key: str | None, columns: Columns, rows: int, first_row: int
@@ -108,21 +84,25 @@ class TableLoad:
         _require_key(columns, key, first_row)
         ids: list[IntArray] = []
         for part in _parts(rows, tables.PART_ROWS):
-            ids.append(self._target.create_nodes(labels, _slice(columns, part), len(part), first_row + part.start))
+            ids.append(
+                self._target.create_nodes(
+                    labels, key, _slice(columns, part), range(first_row + part.start, first_row + part.stop)
+                )
+            )
         _warn_of_blank_key(columns, key, first_row)
         return ids
 
     @contextmanager
     def _unique(self, labels: Sequence[str], key: str | None) -> Generator[None]:
         """Make ``key`` unique in the first label. A load that fails without any node leaves no new constraint."""
-        name = None if key is None else self._target.create_constraint(labels[0], key)
+        name = None if key is None else self._graph.create_constraint(NodeKey(labels[0], key))
         try:
             yield
-        except ConstraintError, MemQLError:
-            if name is not None and not self._target.has_created_nodes:
+            self._target.finish()
+        except MemoraDBError as error:
+            if name is not None and is_refusal(error) and not self._target.keeps_rows:
                 self._execute("DROP CONSTRAINT $name IF EXISTS", {"name": name})
             raise
-        self._target.settle()
 
     # --- relationships
 
@@ -136,7 +116,7 @@ class TableLoad:
         """Like ``relationships``, for columns in memory. All keys are looked up before anything is written."""
         check_name(type, "A relationship type")
         columns, count = _keyed_columns(frame, [source, target], "")
-        rows = _Rows("The data frame", list(columns), [(columns, count)] if count else [])
+        rows = _Rows("The data frame", list(columns), [(columns, count)] if count else [], is_one_piece=True)
         return self._by_keys(rows, type, source, target, None)
 
     def _by_keys(self, table: _Rows, type: str, source: object, target: object, progress: Progress) -> int:
@@ -144,7 +124,7 @@ class TableLoad:
         end = parse_endpoint("target", target, table.names, table.where)
         done, lookups = 0, None
         for columns, rows in table.pieces:
-            starts, ends = lookups = lookups or self._lookups(start, end, columns)
+            starts, ends = lookups = lookups or self._lookups(start, end, columns, table.is_one_piece)
             properties = {n: c for n, c in columns.items() if n not in (start.column, end.column)}
             from_ids = starts.ids(columns[start.column], start.column, done)
             to_ids = ends.ids(columns[end.column], end.column, done)
@@ -152,18 +132,21 @@ class TableLoad:
             done += rows
             if progress is not None:
                 progress(done, table.total)
-        self._target.settle()
+        self._target.finish()
         return done
 
-    def _lookups(self, start: Endpoint, end: Endpoint, columns: Columns) -> tuple[KeyLookup, KeyLookup]:
+    def _lookups(self, start: Endpoint, end: Endpoint, columns: Columns, are_all: bool) -> tuple[KeyLookup, KeyLookup]:
         starts, ends = columns[start.column], columns[end.column]
         for name in (start.column, end.column):  # before missing values are sought among the nodes
             require_keys(columns[name], f"`{name}`", 0)
         start_key, end_key = node_key_of(start, starts, self._execute), node_key_of(end, ends, self._execute)
         if start_key == end_key:
-            shared = self._target.lookup(start_key, [starts, ends])
+            shared = self._graph.lookup(start_key, [starts, ends] if are_all else None)
             return shared, shared
-        return self._target.lookup(start_key, [starts]), self._target.lookup(end_key, [ends])
+        return (
+            self._graph.lookup(start_key, [starts] if are_all else None),
+            self._graph.lookup(end_key, [ends] if are_all else None),
+        )
 
     def relationship_columns(
         self, type: str, start_ids: Sequence[int], end_ids: Sequence[int], columns: Mapping[str, Sequence[Value]]
@@ -176,7 +159,7 @@ class TableLoad:
         if ready and rows != len(start_ids):
             raise ArgumentError(f"{len(start_ids)} relationships but {rows} rows of properties.")
         self._create_relationships(type, as_ids(start_ids, "start"), as_ids(end_ids, "end"), ready, 0)
-        self._target.settle()
+        self._target.finish()
         return len(start_ids)
 
     def _create_relationships(

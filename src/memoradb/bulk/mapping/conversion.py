@@ -17,6 +17,7 @@ from ..hints import Use, counted_rows, no_effect
 from ..readers.table import PREVIEW_ROWS
 from ..values.column_types import convert_column
 from ..values.options import ValueOptions
+from ..values.recorded_types import RecordedTypes
 from ..values.text_values import Parser, dimensions_of, parse_vector
 from ..values.type_guesses import NULL_MARKERS, Guess, guessed_note, marks_note
 from .rows import NodeRows, RelationshipRows, Source, without
@@ -30,9 +31,9 @@ _COLUMNS_SHOWN_MAX: Final = 10
 class Converted:
     """A ``Source`` that applies ``guess_types``, ``dates``, ``vectors`` and ``id_type`` to the parts of another."""
 
-    def __init__(self, source: Source, options: ValueOptions) -> None:
+    def __init__(self, source: Source, options: ValueOptions, types: RecordedTypes) -> None:
         """Wrap a source. To guess types, read it once, since a type must fit all values of a column."""
-        self._source, self._options = source, options
+        self._source, self._options, self._types = source, options, types
         self.bytes, self.files = source.bytes, source.files
         self._notes: dict[str, None] = {}
         self._parsers: dict[_Table, dict[str, Parser]] = {}
@@ -99,14 +100,15 @@ class Converted:
         for name, guess in guesses.items():
             if not (self._options.guess_types or guess.has_ordered_dates):
                 continue
-            type = guess.column_type.name or "string"
+            chosen = self._types.choose(":".join(table[1]), name, guess, guess.column_type)
+            type = chosen.name or "string"
             if type != "string":
                 types[name] = type
-                parser = guess.column_type.parser(self._options.array_delimiter)
+                parser = chosen.parser(self._options.array_delimiter)
                 self._parsers.setdefault(table, {})[name] = parser
                 if guess.marks:
                     remarks.append(marks_note(name, guess.marks))
-            if remark := guess.remark(name, name in types):
+            if type == guess.column_type.name and (remark := guess.remark(name, name in types)):
                 remarks.append(f"`{name}` {remark}")
         for text in (guessed_note(types), *remarks) if types else remarks:
             self._notes[f"{file}: {text}"] = None

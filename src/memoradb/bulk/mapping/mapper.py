@@ -144,7 +144,10 @@ class _NodeMapper(_Mapper[NodeMapping]):
         if isinstance(keys, NestedKeys):
             reason = "the key holds a list or a map; choose another key, or read the items with `each` in a plan"
             rows = without(rows, dict.fromkeys(np.flatnonzero(keys.is_nested()).tolist(), reason))
-        return self._store_ids(rows, key.places[0]) if len(key.places) == 1 else rows
+        if len(key.places) == 1:
+            return self._store_ids(rows, key.places[0])
+        rows.key_parts = tuple(fields[place].name for place in key.places)
+        return rows
 
     def _labels(self, batch: Batch) -> Choice:
         common = self._header.names

@@ -204,7 +204,12 @@ def load(path: str) -> Plan:
             raise ArgumentError(
                 f"{entry.at}: `{missing}` is missing.", hint="For a column of nodes, use `foreign_keys`."
             )
-        if database is None:
+        if plan.settings.format == "documents":  # each names a folder and one of its two tables
+            folders = (
+                (_located(os.path.dirname(str(name)) or ".", os.path.dirname(path)), name) for name in entry.files
+            )
+            entry.files = [os.path.join(folder, os.path.basename(str(name))) for folder, name in folders]
+        elif database is None:
             entry.files = [file for name in entry.files for file in _files_of(name, os.path.dirname(path), entry.at)]
     if database is not None:
         address = address_of(database)

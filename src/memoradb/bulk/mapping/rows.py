@@ -37,11 +37,19 @@ class NodeRows:
     declared: frozenset[str] = frozenset()
     """The properties whose type a header declares."""
     id_properties: tuple[str, ...] = ()
-    """The properties that hold ``keys``."""
+    """The properties that each hold ``keys``."""
+    key_parts: tuple[str, ...] = ()
+    """The properties that hold ``keys`` together, if these have several columns."""
     other_keys: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The further id spaces of these nodes, each with the properties that have their ids."""
     entry: object = None
     """The entry of the plan that they come from."""
+
+    @property
+    def key_properties(self) -> tuple[str, ...]:
+        """The properties by which the nodes can be found in the graph, if there are any."""
+        names = self.key_parts or self.id_properties[:1]
+        return names if self.columns.keys() >= set(names) else ()
 
     def take(self, rows: IntArray) -> NodeRows:
         """Return the part restricted to the given rows."""

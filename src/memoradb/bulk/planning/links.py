@@ -51,6 +51,8 @@ class Links:
     guesses: bool = field(default=False, kw_only=True)
     """Whether to make the links that the data shows clearly."""
     index: bool = field(default=False, kw_only=True)
+    is_update: bool = field(default=False, kw_only=True)
+    """Whether every table needs a key."""
     is_reviewed: bool = field(default=False, kw_only=True)
     """Whether the plan is only shown or saved, so that a longer search for doubtful links is worth its time."""
     settings: Settings = field(default_factory=Settings, kw_only=True)
@@ -336,11 +338,16 @@ def likely_key(header: Draft) -> int:
     """Return the key, or else the column with a key's usual name, or else the first that is stored."""
     if (key := header.key_place) is not None:
         return key
-    labels = _labels(header)
+    named = (find_column(header, name) for name in key_names(_labels(header)))
+    stored = (i for i, one in enumerate(header.fields) if one.role is Role.PROPERTY)
+    return next(i for i in (*named, *stored, 0) if i is not None)
+
+
+def key_names(labels: Sequence[str]) -> list[str]:
+    """Return the usual names of the key of some labels, the likeliest first. Compare them by ``plain_name``."""
     stems = ["", *labels, *(label.removesuffix("s") for label in labels), "node", "uu"]
     stems += (word for label in labels for word in sorted(singulars(label)))
-    stored = (i for i, one in enumerate(header.fields) if one.role is Role.PROPERTY)
-    return next(i for i in (*(find_column(header, f"{stem}id") for stem in stems), *stored, 0) if i is not None)
+    return [f"{stem}id" for stem in stems]
 
 
 def find_column(header: Draft, column: str) -> int | None:

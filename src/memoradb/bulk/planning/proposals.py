@@ -53,7 +53,7 @@ class Proposer:
                 if table not in referred_to and (ends := self._clear_ends(table, findings[table])):
                     converted[table] = ends
         nodes = [table for table in self._tables if table not in converted]
-        if self._links.guesses or self._links.is_reviewed or self._links.index:
+        if self._links.guesses or self._links.is_reviewed or self._links.index or self._links.is_update:
             clear = [found for of_table in findings.values() for found in of_table if not found.doubt]
             by_key = {found.target for found in clear if found.key == found.target.key and self._links.guesses}
             for table in nodes:
@@ -98,12 +98,18 @@ class Proposer:
         return sorted(found, key=lambda finding: finding.place)
 
     def _choose_key(self, table: Table) -> None:
-        """Give a table its own id as its key, so that it gets an index. Being unique, it leaves out no row."""
-        if table.is_keyed or table.is_numbered or not table.is_unique:
+        """Give a table its own id as its key, so that it gets an index. Being unique, it leaves out no row.
+
+        An update cannot do without the key, so there a repeated one is a bad row.
+        """
+        is_update = self._links.is_update
+        if table.is_keyed or table.is_numbered or not (is_update or table.is_unique):
             return
         if not self._links.guesses and (self._plan.settings.id_type or self._plan.settings.id_property):
             return  # these would then change what is stored
-        if table.header.fields[table.key].is_guessed and (self._links.guesses or table.has_numbers(table.key)):
+        if table.header.fields[table.key].is_guessed and (
+            self._links.guesses or is_update or table.has_numbers(table.key)
+        ):
             for entry in self._nodes_of(table):
                 entry.key = column_name(table.header, table.key)
 

@@ -8,13 +8,14 @@ from typing import Final, Literal
 from ..values.options import ValueOptions
 from .table import Reader
 
-Format = Literal["csv", "parquet", "jsonl"]
+Format = Literal["csv", "parquet", "jsonl", "documents"]
 """``parquet`` also reads Arrow, and ``csv`` workbooks."""
 
 READERS: Final[dict[Format, tuple[str, str]]] = {
     "csv": (".csv.reader", "CsvReader"),
     "parquet": (".arrow.reader", "ArrowReader"),
     "jsonl": (".json.reader", "JsonReader"),
+    "documents": (".documents", "DocumentReader"),
 }
 """The module and class of each reader. Only the one that is used is imported."""
 

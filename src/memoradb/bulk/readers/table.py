@@ -29,6 +29,7 @@ from ..values.choices import Choice
 from ..values.column_types import UNTYPED, ColumnType
 from ..values.ids import Keys
 from ..values.options import ValueOptions
+from ..values.recorded_types import RecordedTypes
 
 PREVIEW_ROWS: Final = 1_000
 """Rows in the preview of a table."""
@@ -214,6 +215,8 @@ class Reader(ABC):
 
     def __init__(self, options: ValueOptions) -> None:
         self.options = options
+        self.types = RecordedTypes()
+        """It decides each type that ``infer_types`` guesses."""
         self._notes: dict[str, None] = {}
 
     @abstractmethod
@@ -237,8 +240,8 @@ class Reader(ABC):
         """The notes so far."""
         return list(self._notes)
 
-    def infer_types(self, readings: Sequence[tuple[Table, Selection]]) -> list[Selection]:
-        """Return the selections of some tables of one kind, with types for the columns whose format has none."""
+    def infer_types(self, readings: Sequence[tuple[Table, Selection]], kind: str = "") -> list[Selection]:
+        """Return the selections of some tables of one ``kind``, with types for the columns whose format has none."""
         return [selection for _, selection in readings]
 
     @property

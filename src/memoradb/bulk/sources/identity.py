@@ -1,4 +1,4 @@
-"""What identifies an import of tables, so that it can be resumed.
+"""What identifies an import of tables, so that it can be recognised and continued.
 
 Databases store a hash of these lists, so the one of a released format must not change.
 """
@@ -33,6 +33,14 @@ def identity_of(reader: Reader, opened: Opened, mappings: Sequence[Mapping], pla
     if isinstance(options, CsvOptions):
         groups = [[group.relationships, list(group.names), _fingerprints(group, ())] for group, _ in opened]
         return ["csv", blocks.BLOCK_BYTES, *([options.identity()] if groups else []), *groups]
+    if settings.format == "documents":
+        folders = dict.fromkeys(os.path.dirname(file) for group, _ in opened for file in group.files)
+        names = [
+            os.path.relpath(file, one or ".")
+            for one in folders
+            for file in reader.files_behind([os.path.join(one, "")])
+        ]
+        return ["documents", blocks.BLOCK_BYTES, list(map(os.fsencode, names)), options.encoding]
     if settings.format == "jsonl":
         files = reader.files_behind([file for group, _ in opened for file in group.files])
         return json_identity(reader, files, ())

@@ -92,7 +92,7 @@ class JsonSource:
 
         links = replace(links, undecided=[] if labels else [group.files[0] for group, _ in found])
         is_linked = given or links.identity() or links.matched or len(links.undecided) > 1
-        reader.is_examined = bool(is_linked or links.guesses or links.index or links.is_reviewed)
+        reader.is_examined = bool(is_linked or links.guesses or links.index or links.is_update or links.is_reviewed)
         opened = [(group, headers_in(group, tables, is_examined=reader.is_examined)) for group, tables in found + given]
         self.tables = source_by_options(reader, opened, links)
         if given or reader.arrays or (found and self._graphs):

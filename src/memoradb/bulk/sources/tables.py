@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from copy import copy
 from functools import partial
-from typing import Self
 
 import numpy as np
 
@@ -46,7 +44,6 @@ def source_by_options(reader: Reader, opened: Opened, links: Links) -> TableSour
         source.linking.append(planning.plan.identity())
     source.key_hints = planning.key_hints
     source.has_guessed = bool(links.undecided)
-    source.has_chosen_links = bool(links.guesses or links.foreign_keys)
     for hint in planning.key_hints:
         reader.note(hint)
     source.infer_types()
@@ -69,7 +66,6 @@ def source_of_plan(reader: Reader, plan: Plan) -> TableSource:
     source.linking = [plan.identity()]
     if plan.settings.format == "jsonl":
         source.linking.append(json_tables(opened, source.mappings))
-    source.has_chosen_links = True
     source.infer_types()
     return source
 
@@ -111,14 +107,12 @@ class TableSource:
         """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
         self.has_guessed = False
         """Whether some table was given neither as nodes nor as relationships."""
-        self.has_chosen_links = False
-        """Whether a plan or an option asks for links, beyond the tables that hold relationships."""
         self.files = reader.files_behind([file for group, _ in opened for file in group.files])
         self.bytes = sum(mapping.table.size for mapping in self.mappings)
         self._value_properties = plan.value_properties(reader.options.id_property or "id")
         self._cache = PartCache(self.mappings)
         self._merged: dict[tuple[NodeMapping, ...], MergedNodes] = {}
-        """The first readings so far. ``keys_only`` shares them, so a load may use those of its check."""
+        """The first readings so far."""
         self._note_unused_options()
 
     def _note_unused_options(self) -> None:
@@ -143,7 +137,9 @@ class TableSource:
             header = mapping.header
             kinds.setdefault((header.names or header.where, header.relationships), []).append(mapping)
         for mappings in kinds.values():
-            selections = self.reader.infer_types([(mapping.table, mapping.selection) for mapping in mappings])
+            selections = self.reader.infer_types(
+                [(mapping.table, mapping.selection) for mapping in mappings], ":".join(mappings[0].header.names)
+            )
             for mapping, selection in zip(mappings, selections, strict=True):
                 mapping.selection = selection
 
@@ -174,13 +170,6 @@ class TableSource:
                     keys.append((mapping.header.names[0], name))
         return list(dict.fromkeys(keys))
 
-    def keys_only(self) -> Self:
-        """Return a source with the same links, whose nodes have only their keys."""
-        source = copy(self)
-        needed = (mapping for mapping in self.mappings if mapping.key or mapping.compared_places)
-        source.mappings = [mapping.without_properties() for mapping in needed]
-        return source
-
     def _node_mappings(self) -> list[NodeMapping]:
         return [mapping for mapping in self.mappings if isinstance(mapping, NodeMapping)]
 
@@ -189,6 +178,8 @@ class TableSource:
 
     def nodes(self) -> Iterator[NodeRows]:
         self.reader.restart_checksum()
+        if self.reader.checksum():  # each reading must add the same rows to it
+            self._merged = {}
         if any(endpoint.space == ANY_SPACE for mapping in self.mappings for endpoint in mapping.endpoints):
             _check_spaces([mapping.header for mapping in self.mappings], self._node_parts())
         return self._node_parts()

@@ -129,6 +129,11 @@ class Guess:
         """A text without digits among numbers or dates, which may stand for a missing value."""
         return None if any(map(str.isdigit, self.obstacle or "")) else self.obstacle
 
+    def spelling_named(self, name: str, type: str) -> Spelling | None:
+        """Return a spelling that fits all values, although they may not show it."""
+        fitting = [DECIMAL_COMMAS] if self._grouped else self._fitting()
+        return next((one for one in fitting if (one.name, one.type) == (name, type)), None)
+
     def _fitting(self) -> list[Spelling]:
         found = [one for one, has_clue in self._spellings.items() if not one.unit or (has_clue and self._units)]
         return [one for one in found if len(found) == 1 or one.name != self._unwanted]

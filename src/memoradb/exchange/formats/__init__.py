@@ -1,12 +1,11 @@
 """Readers of other tools' exports, one module for each tool. They turn a record into documents for ``adopt``.
 
-``documents`` builds these, ``conversations`` separates branches, and ``paragraphs`` splits Markdown. ``chats`` divides
+``documents`` builds these, and ``conversations`` separates branches. ``chats`` divides
 chats into sessions, and ``written_times`` reads their dates. ``notes``, ``whatsapp`` and ``mail`` read whole files, as
 ``text_chats``, ``evernote`` and ``calendars`` do, and ``plain`` for CSV.
 The readers of JSON records are listed in ``FORMATS``.
 
-For notes, ``markup`` removes what is not text, ``outlines`` splits the rest into items, and ``days`` dates journal
-pages. ``pages`` extracts the text of PDF, Word and HTML files, with ``word_parts``, ``equations`` and ``main_text``.
+``memoradb.documents`` extracts and splits the text of notes and documents, and ``days`` dates journal pages.
 ``rules`` splits the assistants' instruction files.
 """
 

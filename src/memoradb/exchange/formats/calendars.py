@@ -15,13 +15,13 @@ from pathlib import PurePath
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
+from memoradb.documents.outlines import parts
+from memoradb.documents.pages import Unreadable, markdown_of
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.transfer.declarations import Document
 
 from .calendar_words import listed, rule_in_words, span_in_words
 from .documents import Reading
-from .outlines import parts
-from .pages import Unreadable, markdown_of
 
 _BEGIN: Final = re.compile(r"^(?=BEGIN:(VEVENT|VTODO|VJOURNAL|VTIMEZONE)$)", re.MULTILINE | re.IGNORECASE)
 _STATES: Final = {"CANCELLED": "Cancelled", "TENTATIVE": "Tentative", "COMPLETED": "Done"}

@@ -11,6 +11,7 @@ from msgspec import Struct, ValidationError, convert, field
 
 from memoradb.core.errors import Cancelled
 from memoradb.core.text_files import check_encoding
+from memoradb.documents.paragraphs import paragraphs
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key
 from memoradb.memory.transfer.assistant_homes import Homes
@@ -18,7 +19,6 @@ from memoradb.memory.transfer.declarations import Document
 
 from ..report import Report
 from .mem0_users import Users
-from .paragraphs import paragraphs
 
 T = TypeVar("T")
 

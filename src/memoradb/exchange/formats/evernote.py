@@ -11,12 +11,12 @@ from typing import Final, TypeAlias
 from xml.parsers import expat
 
 from memoradb.core.errors import ArgumentError
+from memoradb.documents.pages import MARKUP_BYTES_MAX, Unreadable, is_clipped, markdown_of
 from memoradb.memory.transfer.declarations import Document
 
 from .conversations import NOT_TEXT
 from .documents import Reading
 from .note_apps import ENCRYPTED, note
-from .pages import MARKUP_BYTES_MAX, Unreadable, is_clipped, markdown_of
 
 _Fields: TypeAlias = defaultdict[str, list[str]]
 """The texts of a note's elements, by their paths below the note."""

@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
+from memoradb.documents.pages import MARKUP_BYTES_MAX, markdown_of
 from memoradb.memory.transfer.declarations import Document
 
 from .chats import Message, sessions
 from .conversations import NOT_TEXT, USER
 from .documents import Reading
-from .pages import MARKUP_BYTES_MAX, markdown_of
 from .written_times import CLOCK, DATE, order_of, time_of, with_numeric_date, zone_of
 
 NAME: Final = "Gemini activities"

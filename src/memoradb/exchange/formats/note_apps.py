@@ -12,6 +12,8 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
+from memoradb.documents.outlines import PARENT_MAX
+from memoradb.documents.pages import markdown_of
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.transfer.declarations import Document
 
@@ -19,8 +21,6 @@ from ..files import File
 from .conversations import NOT_TEXT
 from .documents import Reading, digest
 from .notes import Vault
-from .outlines import PARENT_MAX
-from .pages import markdown_of
 
 TRASH: Final = "notes in the trash"
 ENCRYPTED: Final = "encrypted notes and passages; decrypt them in their app first"

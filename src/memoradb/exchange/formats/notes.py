@@ -23,6 +23,9 @@ from urllib.parse import quote, unquote
 import yaml
 
 from memoradb.core.text_files import Undecodable
+from memoradb.documents.markup import FRONT_MATTER, NOTION_ID, REMOVED, without_markup
+from memoradb.documents.outlines import PATH_MAX, TEXT_MAX, Piece, numbered_parts, pieces, without_false_headings
+from memoradb.documents.paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 from memoradb.memory.model.clippings import CLIPPED_TAG, names_origin
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import import_key
@@ -36,15 +39,11 @@ from . import basic_memory
 from .chats import is_chat
 from .days import YEAR_LAST, day_in
 from .documents import Reading
-from .markup import NOTION_ID, REMOVED, without_markup
-from .outlines import PATH_MAX, TEXT_MAX, Piece, numbered_parts, pieces, without_false_headings
-from .paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 
 SUFFIXES: Final = MARKDOWN_SUFFIXES
 NAME_MAX: Final = 200
 """Characters of a title that names an entity."""
 
-_FRONT_MATTER: Final = re.compile(r"\s*---[ \t]*\n(.*?)^(?:---|\.\.\.)[ \t]*$", re.DOTALL | re.MULTILINE)
 _CODE: Final = re.compile(r"(```|~~~).*?(?:\1|\Z)|`[^`\n]*`", re.DOTALL)
 _LINK: Final = re.compile(r"\[\[([^\[\]\n]+)\]\]|\]\(<?([^()<>:#\n]+\.(?:md|markdown))[#>) ]")
 _ATTACHMENT: Final = re.compile(r"\.(?:png|jpe?g|gif|svg|webp|avif|bmp|pdf|mp[34]|m4a|wav|ogg|mov|webm|canvas|base)")
@@ -230,7 +229,7 @@ class Vault:
         """Return the named fields, the lines of the other fields, and the text after them."""
         text = normalize("NFC", with_line_feeds(text.rstrip("\0\x1a")))
         fields: dict[str, list[str]] = {name: [] for name in names}
-        if not (found := _FRONT_MATTER.match(text)):
+        if not (found := FRONT_MATTER.match(text)):
             return fields, "", text
         try:
             root = yaml.compose(found[1], yaml.BaseLoader)  # builds no objects, and expands no aliases

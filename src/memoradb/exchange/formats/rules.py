@@ -14,8 +14,9 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.documents.paragraphs import FENCE, HEADING, blocks
+
 from ..typed_text import without_private
-from .paragraphs import FENCE, HEADING, blocks
 
 INTRODUCTION_MAX: Final = 1_000
 """Characters of the paragraphs that introduce a list. The nearest one counts whatever its length."""

@@ -12,13 +12,13 @@ from pathlib import PurePath
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
+from memoradb.documents.paragraphs import with_line_feeds
 from memoradb.memory.transfer.declarations import Document
 
 from . import signal_export
 from .chats import NOTICES, Message, sessions
 from .conversations import NOT_TEXT
 from .documents import Reading
-from .paragraphs import with_line_feeds
 from .written_times import CLOCK, DATE, order_of, time_of
 
 _STARTS: Final = [

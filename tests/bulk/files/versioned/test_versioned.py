@@ -11,7 +11,7 @@ import pytest
 
 import memoradb
 from memoradb.bulk.files.file_groups import files_at
-from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MissingExtra, TablesChanged
+from memoradb.core.errors import ArgumentError, BackupError, MissingExtra, TablesChanged
 from tests.cli import command
 
 pytest.importorskip("deltalake")
@@ -142,7 +142,7 @@ def test_a_file_that_changes_during_an_import_stops_it(db, change, message):
     assert all(row["id"] >= 100 for row in rows_in(db))
 
 
-def test_an_import_is_not_resumed_on_another_version(db):
+def test_an_import_starts_over_on_another_version(db):
     table = Delta("people", is_partitioned=True)
 
     def stop_after_a_part(*_):
@@ -151,11 +151,9 @@ def test_an_import_is_not_resumed_on_another_version(db):
 
     with pytest.raises(KeyboardInterrupt):
         db.import_tables(nodes={"People": "people"}, progress=stop_after_a_part)
-    loaded = rows_in(db)
     table.overwrite([1, 2])
-    with pytest.raises(ConfigurationError, match="its files have changed"):
-        db.import_tables(nodes={"People": "people"}, resume=True)
-    assert rows_in(db) == loaded
+    db.import_tables(nodes={"People": "people"})
+    assert rows_in(db) == rows_of(table)
 
 
 @each_format

@@ -170,7 +170,7 @@ def test_all_tables_are_read_as_of_one_moment_and_nothing_can_be_written(db, con
         db.import_plan("a.toml", database=url)
 
 
-def test_an_import_resumes_after_its_connection_broke(db, connection, url, monkeypatch):
+def test_an_import_can_be_repeated_after_its_connection_broke(db, connection, url, monkeypatch):
     monkeypatch.setattr(source, "PART_BYTES", 200)
     connection.execute(SALES)
     others = "FROM pg_stat_activity WHERE datname = current_database() AND pid != pg_backend_pid()"
@@ -181,8 +181,7 @@ def test_an_import_resumes_after_its_connection_broke(db, connection, url, monke
 
     with pytest.raises(ArgumentError, match=r"`customer` of .* the connection broke"):
         db.import_tables(url, progress=disconnect)
-    done = db.import_tables(url, resume=True)
-    assert (done.nodes, done.resumed) == (600, 1)
+    assert db.import_tables(url).nodes == 600
     assert db.execute(MATCHING).rows == [(300,)]
 
 
@@ -199,7 +198,7 @@ def test_the_password_is_in_no_output_and_no_file(port, connection, url, in_quer
     ]
     results = [CliRunner().invoke(import_command, arguments) for arguments in commands]
     assert [result.exit_code for result in results] == [0, 0, 0]
-    assert "imported before" in results[-1].output
+    assert "imported already" in results[-1].output
     with memoradb.open("graph.memoradb") as db:
         notes = repr(dict(db.storage.snapshot().notes))
     assert "kestrel" not in "".join((*(result.output for result in results), caplog.text, notes))

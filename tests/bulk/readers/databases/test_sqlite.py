@@ -9,10 +9,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+import memoradb
 from memoradb.bulk.readers.databases import reader as source
 from memoradb.bulk.readers.databases import sqlite
 from memoradb.cli.transfer import import_command
-from memoradb.core.errors import ArgumentError, ConfigurationError, TooManyBadRows
+from memoradb.core.errors import ArgumentError, ConfigurationError
+from tests.bulk.graph_content import content
 from tests.bulk.readers.databases import school
 
 ORDERS = """
@@ -99,11 +101,11 @@ def test_a_plan_can_name_a_view_and_the_type_of_a_column(db):
         db.import_plan("a.toml")
 
 
-def test_the_command_needs_no_option_and_warns_of_a_second_import():
+def test_the_command_needs_no_option_and_adds_nothing_the_second_time():
     first = command(run_sql(ORDERS))
     assert first.exit_code == 0, first.output
     assert "Imported 120 nodes and 60 relationships" in first.output
-    assert "was imported before" in command("sqlite:///shop.db").output
+    assert "is imported already" in command("sqlite:///shop.db").output
 
 
 def test_names_stay_text(db):
@@ -148,13 +150,12 @@ def test_each_value_keeps_its_type_whatever_the_other_rows_have(db, monkeypatch,
     assert "t: `any` mixes bytes and floats and integers and texts; each value keeps its type" in notes
 
 
-def test_a_key_that_names_no_row_is_a_bad_row_that_keeps_its_node(db):
+def test_a_key_that_names_no_row_stays_as_a_property(db):
     run_sql(f"{ORDERS} INSERT INTO sale VALUES (0, 99);")
-    with pytest.raises(TooManyBadRows, match="sale:61: there is no node '99' in `Customer`"):
-        db.import_tables("shop.db")
-    done = db.import_tables("shop.db", bad_tolerance=1, bad_rows="bad.csv", resume=False)
-    assert (done.nodes, done.relationships, done.bad_rows) == (121, 60, 1)
-    assert "{number: 0, customer_id: 99}" in Path("bad.csv").read_text()
+    done = db.import_tables("shop.db")
+    assert (done.nodes, done.relationships, done.bad_rows) == (121, 60, 0)
+    assert "in 1 row: sale:61: there is no node '99' in `Customer`" in "".join(done.notes)
+    assert db.execute("MATCH (s:Sale {number: 0}) RETURN s.customer_id").rows == [(99,)]
 
 
 def test_a_foreign_key_to_nothing_and_a_virtual_table_are_named(db):
@@ -273,7 +274,7 @@ def test_an_import_resumes_if_the_loaded_rows_are_unchanged(db, small_parts, aft
     done = db.import_tables("shop.db", resume=True)
     assert (done.nodes, done.relationships, done.resumed) == (120, 60, after_parts)
     assert db.execute(MATCHING).rows == [(60,)]
-    assert "already finished" in "".join(db.import_tables("shop.db", resume=True).notes)
+    assert "imported already" in "".join(db.import_tables("shop.db", resume=True).notes)
 
 
 @pytest.mark.parametrize(
@@ -286,14 +287,13 @@ def test_an_import_resumes_if_the_loaded_rows_are_unchanged(db, small_parts, aft
     ],
 )
 @pytest.mark.parametrize("after_parts", [1, 7])
-def test_an_import_does_not_resume_after_the_loaded_rows_have_changed(db, small_parts, change, after_parts):
+def test_an_import_starts_over_after_the_loaded_rows_have_changed(db, small_parts, change, after_parts):
     run_sql(ORDERS)
     interrupt(db, after_parts)
-    before = db.execute("MATCH (n) RETURN count(*)").rows
     run_sql(change)
-    with pytest.raises(ConfigurationError, match="changed"):
-        db.import_tables("shop.db", resume=True)
-    assert db.execute("MATCH (n) RETURN count(*)").rows == before
+    with memoradb.open(None) as fresh:
+        assert db.import_tables("shop.db") == fresh.import_tables("shop.db")
+        assert content(db) == content(fresh)
 
 
 def test_the_report_of_bad_rows_cannot_replace_the_source(db):

@@ -65,7 +65,7 @@ class CsvReader(Reader):
         options = self.options
         return ValueOptions(vectors=options.vectors, id_type=options.id_type, id_property=options.id_property)
 
-    def infer_types(self, readings: Sequence[tuple[Table, Selection]]) -> list[Selection]:
+    def infer_types(self, readings: Sequence[tuple[Table, Selection]], kind: str = "") -> list[Selection]:
         """Read the files, and give each untyped column the type that fits all its values."""
         guesses: dict[str, Guess] = {}
         for table, selection in readings:
@@ -80,14 +80,16 @@ class CsvReader(Reader):
             for place in self._examined(selection):
                 wanted = selection[place]
                 if type := self._inferred(wanted, guesses[wanted.name]):
+                    if self._is_guessed(wanted):
+                        type = self.types.choose(kind, wanted.name, guesses[wanted.name], type)
                     types[wanted.name] = type.name or "string"
                     typed[place] = replace(wanted, type=type)
             selections.append(typed)
-        self._note_types(readings, types, guesses)
+        self._note_types(readings, kind, types, guesses)
         return selections
 
     def _note_types(
-        self, readings: Sequence[tuple[Table, Selection]], types: dict[str, str], guesses: dict[str, Guess]
+        self, readings: Sequence[tuple[Table, Selection]], kind: str, types: dict[str, str], guesses: dict[str, Guess]
     ) -> None:
         first = readings[0][0]
         assert isinstance(first, CsvTable)
@@ -97,7 +99,8 @@ class CsvReader(Reader):
         for name, type in types.items():
             if type != "string" and guesses[name].marks:
                 first.file.note(marks_note(name, guesses[name].marks))
-            if remark := guesses[name].remark(name, type != "string"):
+            is_guessed = type == guesses[name].column_type.name or not self.types.is_recorded(kind, name)
+            if is_guessed and (remark := guesses[name].remark(name, type != "string")):
                 first.file.note(f"`{name}` {remark}")
 
     def _is_scalar(self, wanted: Wanted) -> bool:

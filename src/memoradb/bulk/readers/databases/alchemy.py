@@ -13,7 +13,6 @@ from memoradb.core.errors import ArgumentError, MissingExtra
 from memoradb.core.extras import extra_hint
 
 from ...files.urls import masked, without_password
-from ...hints import Use
 from .readings import PLAIN, Declared, Reading, decimal_reading, sqlalchemy
 from .snapshot import STEP_ROWS, Fetch, Reference, Referred, TableSchema
 
@@ -228,6 +227,6 @@ class AlchemySnapshot:
             hint = self._hint_for(original)
             if getattr(error, "connection_invalidated", False):
                 cause = f"the connection broke ({cause})"
-                hint = f"What was loaded is kept. Run the import again with {Use('resume', True)}."
+                hint = "Run the import again."
             # The original error is not chained, since a driver may quote the password.
             raise ArgumentError(f"{what} cannot be read: {cause}.", hint=hint) from None

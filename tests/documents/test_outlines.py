@@ -2,9 +2,9 @@
 
 import pytest
 
+from memoradb.documents.markup import without_markup
+from memoradb.documents.outlines import TEXT_MAX, parts, pieces
 from memoradb.exchange.formats.days import day_in
-from memoradb.exchange.formats.markup import without_markup
-from memoradb.exchange.formats.outlines import TEXT_MAX, parts, pieces
 
 ID = "0123456789abcdef" * 2
 

@@ -1,10 +1,9 @@
-"""An import whose links exceed the tolerance for bad rows writes nothing, and says how to go on."""
+"""A foreign key that names no row stops nothing. Other bad links refuse the import, which then leaves nothing."""
 
 from pathlib import Path
 
 import pytest
 
-from memoradb.bulk import link_check
 from memoradb.core.errors import TooManyBadRows
 
 TABLES = {"films": "id,title\n1,A\n2,B\n", "shows": "id,film_id\n1,1\n2,8\n3,9\n4,2\n5,\n"}
@@ -43,33 +42,36 @@ def is_untouched(db):
     return not db.execute("MATCH (n) RETURN n").rows and not db._storage.snapshot().notes
 
 
-def test_a_refusal_names_the_tolerance_that_suffices_and_lists_the_bad_rows(db, load):
-    with pytest.raises(TooManyBadRows, match=r"(?s)Nothing was loaded, since 2 rows are bad.*no node '8'") as caught:
-        load(TABLES, foreign_keys=LINK, bad_tolerance=1, bad_rows="bad.csv")
-    assert is_untouched(db) and "bad_tolerance=2" in caught.value.hint
-    assert len(Path("bad.csv").read_text().splitlines()) == 3
+def test_a_value_that_names_no_row_stays_and_is_counted_and_shown(db, load):
+    done = load(TABLES, foreign_keys=LINK)
+    assert (done.nodes, done.relationships, done.bad_rows) == (7, 2, 0)
+    (warning,) = (note for note in done.notes if note.startswith("warning"))
+    assert "in 2 rows" in warning and "no node '8'" in warning
+    assert db.execute("MATCH (s:Shows) WHERE NOT (s)-->() RETURN count(s.film_id)").value() == 2
+
+
+def test_the_links_of_a_bad_row_are_no_further_bad_rows(db):
+    Path("shows.csv").write_text("id,film_id,seats\n1,1,5\n2,2,x\n")
+    nodes = NODES.replace('"shows.csv"', '"shows.csv", types = {seats = "long"}')
+    Path("plan.toml").write_text(f"{nodes}\n{PLANS['a foreign key']}")
+    assert db.import_plan("plan.toml", dry_run=True).bad_rows == 1
 
 
 @pytest.mark.parametrize("links", PLANS)
-@pytest.mark.parametrize("resume", [None, False, True])
-def test_a_plan_is_refused_exactly_if_its_dry_run_exceeds_the_tolerance(db, links, resume):
+def test_a_plan_is_refused_exactly_if_its_dry_run_exceeds_the_tolerance(db, links):
     Path("plan.toml").write_text(f"{NODES}\n{PLANS[links]}")
     counted = db.import_plan("plan.toml", dry_run=True)
-    with pytest.raises(TooManyBadRows, match="Nothing was loaded"):
-        db.import_plan("plan.toml", bad_tolerance=counted.bad_rows - 1, resume=resume)
-    assert is_untouched(db)
-    assert db.import_plan("plan.toml", bad_tolerance=counted.bad_rows, resume=resume) == counted
+    assert bool(counted.bad_rows) == (links in ("a table", "rows without a key, where unknown values are expected"))
+    if counted.bad_rows:
+        with pytest.raises(TooManyBadRows, match=rf"(?s)bad_tolerance={counted.bad_rows}.*Nothing was imported"):
+            db.import_plan("plan.toml", bad_tolerance=counted.bad_rows - 1, bad_rows="bad.csv")
+        assert is_untouched(db) and len(Path("bad.csv").read_text().splitlines()) == 1 + counted.bad_rows
+    assert db.import_plan("plan.toml", bad_tolerance=counted.bad_rows) == counted
 
 
 def test_nodes_that_the_database_has_count_as_known(db):
     db.execute("UNWIND [1, 2, 8, 9] AS id CREATE (:Films {id: id})")
     assert db.import_csv("shows.csv", foreign_keys=LINK, match={"Films": "Films.id"}).relationships == 4
-
-
-@pytest.mark.parametrize("options", [{}, {"guess_links": True}])
-def test_files_are_not_read_for_a_check_unless_a_link_is_made(db, monkeypatch, options):
-    monkeypatch.delattr(link_check, "GraphImport")
-    assert db.import_csv(["films.csv", "shows.csv"], **options).nodes >= 7
 
 
 @pytest.mark.parametrize("reverse", ["true", "false"])
@@ -80,7 +82,8 @@ def test_files_are_not_read_for_a_check_unless_a_link_is_made(db, monkeypatch, o
 def test_a_foreign_key_without_an_id_says_which_side_lacks_it(db, column, target, cause, reverse):
     entry = f'type = "OF", from = "Keyless", column = "{column}", to = "{target}", reverse = {reverse}'
     Path("plan.toml").write_text(f"{NODES}\nforeign_keys = [{{{entry}}}]")
-    (reason,) = db.import_plan("plan.toml", dry_run=True).reasons
+    done = db.import_plan("plan.toml", dry_run=True)
+    (reason,) = (text for text in (*done.reasons, *done.notes) if "keyless.csv:" in text and "`OF`" in text)
     assert cause in reason and "`OF`" in reason
 
 
@@ -92,7 +95,8 @@ def test_a_link_that_skips_every_row_gets_a_warning(db, column, warns):
 
 
 def test_a_link_that_never_matches_is_blamed_instead_of_the_tolerance(db):
-    Path("plan.toml").write_text(f"{NODES}\n{PLANS['another key']}")
+    link = PLANS["a table"].replace('"film_id"', '"film_id", to_key = "title"')
+    Path("plan.toml").write_text(f"{NODES}\n{link}")
     with pytest.raises(TooManyBadRows) as caught:
         db.import_plan("plan.toml")
     assert "plan.toml:7: no row made a link" in caught.value.hint and "tolerance" not in caught.value.hint

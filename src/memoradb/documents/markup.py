@@ -13,6 +13,7 @@ REMOVED: Final = "\x01"
 CODE: Final = "\x02"
 """Starts each line of a code block after the first."""
 PLACEHOLDER: Final = r"<%(?:(?!<%).)*?%>|\{\{ ?(?i:date|time|title|value|yesterday|tomorrow)\b[^{}\n]*\}\}"
+FRONT_MATTER: Final = re.compile(r"\s*---[ \t]*\n(.*?)^(?:---|\.\.\.)[ \t]*$", re.DOTALL | re.MULTILINE)
 NOTION_ID: Final = re.compile(r"(?: |%20)[0-9a-f]{32}(?![0-9a-z])")
 
 _QUERIES: Final = re.compile(r"dataview\w*|datacore\w*|query|tasks|base|button|meta-bind.*|compressed-json|toc")
