@@ -9,7 +9,7 @@ from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError, Cancelled, HistoryUnavailable, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import ArgumentError, Cancelled, MemoraDBError, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import may_have_written
 from memoradb.core.values import Value
@@ -145,7 +145,7 @@ class ConsoleHandler(WindowHandler):
         """Run each statement in its own transaction, until one fails. Return the ``Outcome`` of ``requests.ts``."""
         script = request.text
         given = await self._parameters(request.parameters)
-        as_of = await self.session.perform(partial(_transaction_at, self.count("as_of"))) if self._reads_past else None
+        as_of = await self.session.transaction_at(self.count("as_of")) if self._reads_past else None
         statements = await self.session.call(lambda: list(_statements(script)))
         has_databases = self.session.server.databases is not None
         results: list[dict[str, Any]] = []
@@ -241,14 +241,6 @@ def _without_mode(text: str) -> tuple[str, str]:
 def _has_written(summary: Mapping[str, Any]) -> bool:
     """Return whether a statement that ran has changed something. Those on users and databases count nothing."""
     return "transaction" in summary or bool(summary["counters"]) or summary["query_type"] == "s"
-
-
-def _transaction_at(position: int, access: Access) -> int:
-    """Return the transaction whose state a log position has. An AS OF such as ``datetime()`` cannot be repeated."""
-    history = access.session.database.storage.history
-    if position < history.horizon:
-        raise HistoryUnavailable("The state that this result came from is no longer kept.", horizon=history.horizon)
-    return history.transaction_at(position)
 
 
 def _place(script: str, shift: int, problem: dict[str, Any]) -> dict[str, int] | None:

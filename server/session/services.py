@@ -17,7 +17,7 @@ from msgspec import structs
 
 from memoradb.core import sections
 from memoradb.core.caller import Action, Caller, Need, authorize
-from memoradb.core.errors import MemoraDBError, TransactionClosed
+from memoradb.core.errors import HistoryUnavailable, MemoraDBError, TransactionClosed
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
@@ -130,6 +130,19 @@ class Session(SessionRunner):
         self._admit(continues=True)
         spaces = self._within(options or self.options).spaces
         return await self._within_quota(partial(self.call, lambda: present(page(storage, after, limit, spaces))))
+
+    async def transaction_at(self, position: int) -> int:
+        """Return the transaction whose state a log position has. An AS OF such as ``datetime()`` cannot be repeated."""
+
+        def find(_: Access) -> int:
+            history = self._engine.storage.history
+            if position < history.horizon:
+                raise HistoryUnavailable(
+                    "The state that this result came from is no longer kept.", horizon=history.horizon
+                )
+            return history.transaction_at(position)
+
+        return await self.perform(find)
 
     def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""
