@@ -74,7 +74,7 @@ WITHOUT_VALUES = {
     ),
     "outside_transaction",
     # These exchange values with files.
-    *("backup", "sync", "import_csv", "import_jsonl", "import_graphml", "import_plan"),
+    *("backup", "sync", "import_csv", "import_jsonl", "import_graphml", "import_documents", "import_plan"),
     *("export_csv", "export_parquet", "export_arrow", "export_jsonl", "export_graphml", "export_tables"),
     # These give parts of the engine itself.
     *("snapshot", "storage", "query_engine", "question_log"),

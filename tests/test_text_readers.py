@@ -153,6 +153,12 @@ READERS = {
         f":ID,name,:LABEL\n1,{NAME},Guest\n",
         folder_of(in_python("import_csv", "directory")),
     ),
+    "import_documents": naming(
+        ("Database.import_documents(directory)",),
+        "folder/note.md",
+        f"Ask {NAME}.\n",
+        folder_of(in_python("import_documents", "directory")),
+    ),
     "import_jsonl": naming(("Database.import_jsonl(*)",), "P.json", JSON, in_python("import_jsonl")),
     "import_graphml": naming(("Database.import_graphml(path)",), "g.graphml", GRAPHML, in_python("import_graphml")),
     "import_plan": Reader(("Database.import_plan(path)",), "plan.toml", PLAN, in_python("import_plan")),

@@ -61,8 +61,8 @@ class _Statement(NamedTuple):
     query: str
     mode: str
     """EXPLAIN, PROFILE or empty."""
-    database: str | None
-    """The name in its USE."""
+    used: str | None
+    """The database that its USE names."""
 
 
 class ConsoleHandler(WindowHandler):
@@ -169,7 +169,7 @@ class ConsoleHandler(WindowHandler):
             summary = result["summary"]
             result["text"] = text
             result["source"] = {
-                "database": statement.database if has_databases else None,
+                "database": statement.used if has_databases else None,
                 "as_of": summary.get("as_of"),
             }
             result["is_explained"] = statement.mode == "EXPLAIN"

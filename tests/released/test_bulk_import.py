@@ -83,6 +83,8 @@ def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
                 with pytest.raises(ConfigurationError, match="earlier release"):
                     db.import_plan("plan.toml", resume=True)
                 assert content(db) == before
+                db.import_plan("plan.toml", update=True)
+                assert db.import_plan("plan.toml").nodes == 0 and content(db) == expected
             else:
                 db.import_plan("plan.toml", resume=True)
                 assert content(db) == expected

@@ -72,8 +72,6 @@ def run_import(graph: Graph, open_input: Callable[[RecordedTypes], Input], run: 
     done = running.update(ledger, version) if following.update else running.add(ledger, version)
     if done is None:
         return Imported(0, 0, notes=(f"{following.name} is imported already, so nothing was added",))
-    if not run.is_dry:
-        graph.settle()
     return running.reported(done)
 
 
@@ -139,6 +137,7 @@ class _Running:
         self._create_constraints()
         record = finished(ledger, version, self._checksum(), self._types.chosen)
         ledger.save(record if following.name else Record(record.name))
+        self._graph.settle()
         if not (parts := attempt.progress.parts):
             return done
         note = f"An unfinished import had loaded {counted(parts, 'part')}, and was continued"

@@ -33,10 +33,10 @@ export async function muteKeysUntil(ready: Promise<unknown>): Promise<void> {
 }
 
 /** Run what a key means now, if it means anything. */
-export function press(key: string): unknown {
-  const bindings = activeKeys().flatMap((group) => group.bindings);
-  return bindings.find(([names]) => names.split(' ').includes(key))?.[1][1]();
-}
+export const press = (key: string): unknown => actionOf(key)?.();
+
+const activeBindings = () => activeKeys().flatMap((group) => group.bindings);
+const actionOf = (key: string) => activeBindings().find(([names]) => names.split(' ').includes(key))?.[1][1];
 
 export function activeKeys() {
   const all = [...groups].reverse().map(({ title, read }) => ({ title, bindings: Object.entries(read()) }));
@@ -59,9 +59,8 @@ addEventListener('keydown', (event) => {
     return event.preventDefault();
   }
   const name = prefix + (event.key.length === 1 ? event.key.toLowerCase() : event.key);
-  const bindings = activeKeys().flatMap((group) => group.bindings);
-  prefix = bindings.some(([names]) => names.startsWith(`${name}+`)) ? `${name}+` : '';
-  const [, action] = bindings.find(([names]) => names.split(' ').includes(name))?.[1] ?? [];
+  prefix = activeBindings().some(([names]) => names.startsWith(`${name}+`)) ? `${name}+` : '';
+  const action = actionOf(name);
   if (action) {
     event.preventDefault();
     action();

@@ -12,7 +12,7 @@ from memoradb.core import sections
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import BoolArray, Column, IntArray, take_or_null
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.origin import Origin
+from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.engine import Engine
@@ -134,6 +134,7 @@ class EngineGraph:
 
     @contextmanager
     def begin(self, origin: Origin | None = None) -> Generator[Writer]:
+        origin = origin and Origin(PROGRAM.get()).updated(origin)
         with sections.CRITICAL, self._engine.begin(exclusive=True, origin=origin) as transaction:
             yield _EngineWriter(transaction)
 

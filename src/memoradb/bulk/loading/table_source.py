@@ -59,7 +59,7 @@ class _Recording(Target):
         self._attempt = attempt
 
     def _commit_nodes(self, key: str | None, writer: Writer, made: list[Made]) -> None:
-        self._commit(writer, [(Kind(True, one.names, key=(key,) if key else ()), one) for one in made])
+        self._commit(writer, [(Kind(True, one.names, ":".join(one.names), (key,) if key else ()), one) for one in made])
 
     def _commit_relationships(self, writer: Writer, made: list[Made]) -> None:
         self._commit(writer, [(Kind(False, one.names), one) for one in made])
@@ -87,7 +87,9 @@ class _Updating(Target):
             first = int(again[0])
             raise ConfigurationError(f"Row {rows[first]}: an earlier row has the key {shown(keys.key(first))} too.")
         self._keys.add(keys, np.zeros(len(rows), np.int64))
-        part = NodeRows(len(rows), Choice([tuple(labels)]), dict(columns), "", keys, _describing(rows.start))
+        part = NodeRows(
+            len(rows), Choice([tuple(labels)]), dict(columns), ":".join(labels), keys, _describing(rows.start)
+        )
         part.id_properties = (key,)
         return self._update.nodes(_checked(part))
 
@@ -108,7 +110,6 @@ class _Updating(Target):
             self._update.commit(self._version, "", {})
         if counts.stale_vectors:
             warn_caller(f"A text has changed in nodes whose vectors stay ({counts.stale_vectors:,}).", QueryWarning)
-        super().finish()
 
     def final_ids(self, ids: IntArray) -> IntArray:
         return real_ids(ids, self._update.difference.created)

@@ -71,7 +71,8 @@ def attempt_to_continue(ledger: Ledger, version: Version, may_continue: bool, ha
     if record.attempt and record.attempt.fingerprint == version.fingerprint and may_continue:
         return record.attempt
     take_back(ledger)
-    if (old := old_import(ledger.notes, version)) is None or old.is_finished:
+    # An update may have finished what the earlier release began.
+    if record.owned.groups or (old := old_import(ledger.notes, version)) is None or old.is_finished:
         return Attempt(version.fingerprint)
     if not (may_continue and has_old_order):
         hint = f"Finish it with that release, or with {Use('update', True)}."
