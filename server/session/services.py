@@ -22,6 +22,7 @@ from memoradb.core.spaces import Spaces
 from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
+from memoradb.memql.time_zone import zone_of
 from memoradb.result import Result
 from memoradb.storage.history import Answered
 from memoradb.storage.view import GraphView, IndexDefinition
@@ -187,6 +188,11 @@ class Session(SessionRunner):
     def uuid(self) -> str:
         """The id of the database's graph."""
         return self.database.storage.uuid
+
+    def zone(self) -> str:
+        """Return the store's time zone. SHOW SETTINGS needs a right, but every caller's times are in this zone."""
+        storage = self._engine.storage
+        return zone_of(storage.snapshot(), storage.initial_zone) or "UTC"
 
     def restricted(self, space: str) -> Database:
         """Return one space of the database for an administrator, whose statements there may name any client."""

@@ -168,3 +168,17 @@ def test_the_methods_for_one_table_keep_long_decimals_too_and_a_parameter_is_ref
     assert [row.get("v") for row in properties(db)] == [*map(str, LONG[:3]), None]
     with pytest.raises(TypeMismatch, match="would round"):
         db.execute("RETURN $rows", {"rows": table})
+
+
+@pytest.mark.parametrize("missing", ["NA", ""])
+def test_a_first_row_with_a_missing_value_is_not_taken_for_a_header(db, missing):
+    Path("t.csv").write_text(f"Ada,36,{missing}\nBo,29,70\n")
+    with pytest.raises(ArgumentError, match="not like a header"):
+        db.import_csv("t.csv")
+
+
+def test_the_method_for_parquet_names_that_for_csv(db):
+    pytest.importorskip("pyarrow")
+    Path("t.csv").write_text("name\nAda\n")
+    with pytest.raises(ArgumentError, match="import_csv"):
+        db.import_tables(nodes="t.csv")

@@ -15,7 +15,7 @@ from .urls import is_url, without_password
 
 _SQLITE_URL: Final = re.compile(r"^sqlite(?:\+pysqlite)?:///")
 _SQLITE_ENDINGS: Final = (".db", ".db3", ".s3db", ".sqlite", ".sqlite3")
-_TABLE_MAGICS: Final = (b"PAR1", b"ARRO", b"FEA1", b"\xff\xff\xff\xff")
+TABLE_MAGICS: Final = (b"PAR1", b"ARRO", b"FEA1", b"\xff\xff\xff\xff")
 """How files of Parquet and Arrow begin, which are read whatever their names."""
 
 
@@ -77,4 +77,4 @@ def _may_be_encrypted(path: str) -> bool:
     if not (path.lower().endswith(_SQLITE_ENDINGS) and os.path.isfile(path)):
         return False
     with open_file(path) as file:
-        return file.read(4) not in _TABLE_MAGICS
+        return file.read(4) not in TABLE_MAGICS

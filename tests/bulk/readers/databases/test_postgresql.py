@@ -383,3 +383,14 @@ def test_a_key_with_a_period_links_to_each_row_that_it_overlaps(db, connection, 
     assert db.import_tables(url).relationships == 3
     found = db.execute("MATCH (o:Offer)-->(p:Price) RETURN o.id, p.valid").rows
     assert sorted(found) == sorted(connection.execute(joined).fetchall())
+
+
+def test_a_key_that_refers_to_a_partition_links_to_the_rows_of_its_table(db, connection, url):
+    connection.execute("""
+        CREATE TABLE event (id integer PRIMARY KEY) PARTITION BY RANGE (id);
+        CREATE TABLE early PARTITION OF event FOR VALUES FROM (0) TO (9);
+        CREATE TABLE remark (event integer REFERENCES early);
+        INSERT INTO event VALUES (1), (2); INSERT INTO remark VALUES (2);
+    """)
+    db.import_tables(url)
+    assert db.execute("MATCH (:Remark)-->(e:Event) RETURN e.id").rows == [(2,)]

@@ -36,7 +36,7 @@ def require_key(rows: NodeRows) -> None:
         nodes = f"the nodes `{label}`" if label else f"the nodes of {rows.describe(0, '').file}"
         raise ConfigurationError(
             f"An update finds nodes by their key, but {nodes} store none. A row's number is no key.",
-            hint=f"Name a column with {Use('key', Word('LABEL=COLUMN'))}, or with `key` in a plan. "
+            hint=f"Name a column with `key` in a plan, or for files with {Use('key', Word('LABEL=COLUMN'))}. "
             f"If the source has ids that are not stored, add {Use('id_property', Word('NAME'))}.",
         )
     if rows.keys is not None and (is_missing := rows.keys.missing()).any():

@@ -16,8 +16,9 @@ from memoradb.core.vector_columns import Block, VectorColumn
 from memoradb.core.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of, decoded
 
+from ...files.addresses import TABLE_MAGICS
 from ...files.blocks import open_file
-from ...files.file_groups import paths_of
+from ...files.file_groups import FORMATS, ending_of, paths_of
 from ...values.annotations import is_annotated
 from ...values.bad_row import BadRow, Describe
 from ...values.choices import choice_of, names_in_cell
@@ -44,6 +45,8 @@ def table_at(path: Any) -> TableParts:
         return ArrowParts(table_of(path))
     with open_file(path) as file:
         magic = file.read(len(MAGIC))
+    if (format := FORMATS.get(ending_of(path))) in ("csv", "jsonl") and not magic.startswith(TABLE_MAGICS):
+        raise ArgumentError(f"{path} is neither Parquet nor Arrow.", hint=f"In Python, read it with import_{format}.")
     return ParquetParts(path) if magic == MAGIC else ArrowParts(path)
 
 

@@ -20,7 +20,7 @@ from ...files.charsets import find_encoding
 from ...files.workbooks import sheet_at, split_workbook
 from ...hints import Use
 from ...values.annotations import is_annotated, is_apoc
-from ...values.type_guesses import Guess
+from ...values.type_guesses import NULL_MARKERS, Guess
 from ..table import NoHeader
 from .options import AUTO, CsvOptions
 
@@ -294,7 +294,9 @@ def _may_be_data(header: Sequence[str], rows: Sequence[Sequence[str | None]], is
     if not any(map(_HAS_DIGIT, header)):
         return False
     columns = [[row[place] for row in rows if place < len(row)] for place in range(len(header))]
-    typed = [place for place, column in enumerate(columns) if are_values(column)]
+    # A missing value speaks for neither. An empty first cell is how pandas heads its index.
+    places = (place for place, name in enumerate(header) if name not in NULL_MARKERS and (name or not place))
+    typed = [place for place in places if are_values(columns[place])]
     if not typed or not all(are_values([header[place]]) for place in typed):
         return False
     if not all(_YEAR.fullmatch(header[place]) for place in typed):

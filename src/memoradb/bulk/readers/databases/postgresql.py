@@ -172,6 +172,8 @@ class PostgresSnapshot(AlchemySnapshot):
         self._family: dict[str, _Member] = {}
         self._remainders: dict[str, str] = {}
         """The parent of each table that we make of its children in other schemas, since their keys repeat."""
+        self._wholes: dict[str, str] = {}
+        """The table that has the rows of each partition."""
         self._overlaps: dict[str, _Overlaps] = {}
         self._chosen: Collection[str] = ()
         super().__init__(url)
@@ -239,6 +241,10 @@ class PostgresSnapshot(AlchemySnapshot):
                 members[oid].parents.append(parent)
                 parent.children.append(members[oid])
         self._family = {member.name: member for member in members.values() if member.is_listed}
+        for name, member in self._family.items():
+            self._wholes |= {
+                one.name: name for one in member.descendants() if one.is_partition and one.name not in self.tables
+            }
 
     def _repeats_keys(self, member: _Member) -> bool:
         """Return whether a table's key is not unique among the rows that come with it. Inheritance allows that."""
@@ -293,6 +299,7 @@ class PostgresSnapshot(AlchemySnapshot):
         found = self._foreign_keys([one.oid for one in relatives])
         for owner, target, own, others, has_period in sorted(found, key=lambda row: row[0] != member.oid):
             if columns >= set(own) and not has_period:
+                target = self._wholes.get(target, target)
                 references.setdefault(Reference(tuple(own), target, tuple(others), covers_all and owner == member.oid))
         names = tuple(one.name for one in ancestors if one.is_listed)
         return TableSchema(table, (), key, tuple(references), ancestors=names)
