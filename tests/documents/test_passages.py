@@ -14,13 +14,16 @@ WHOLE = [
     "Run this:\n\n    a()\n\n    - b\n\n    }",
     "- entry with some more words\n  - inner\n\n  ```\n  c\n\n  d\n  ```",
     "| a | b |\n|---|---|\n| 1 | 2 |",
+    "Never delete these:\n\n* a.db\n* b.db",
+    "It is 5 %% 2, or <b>so</b>.",
+    "**Like a heading**\n\nWith its text.",
 ]
 
 
 @pytest.mark.parametrize("seed", range(20))
 def test_blocks_stay_whole_whatever_surrounds_them(seed):
     blocks = random.Random(seed).choices([*HEADINGS, *WHOLE], k=12)
-    text = "---\ntitle: Named\n---\n\n" + "\n\n".join(blocks)
+    text = "---\ntitle: Named\n---\n\n" + "\n\n<!-- apart -->\n\n".join(blocks)
     split = split_markdown("file", text.replace("\n", "\r\n") if seed % 2 else text)
     assert split.title == "Named"
     assert [passage.text for passage in split.passages] == [block for block in blocks if block in WHOLE]
@@ -31,3 +34,9 @@ def test_blocks_stay_whole_whatever_surrounds_them(seed):
 def test_long_prose_is_cut_after_sentences():
     passages = split_markdown("file", "A sentence ends here. " * 200).passages
     assert len(passages) == 3 and all(passage.text.endswith("here.") for passage in passages)
+
+
+@pytest.mark.parametrize("text", ["**Do not reboot.**", "    make test", "- [[A]]\n\t- x y z"])
+def test_a_paragraph_above_a_block_is_a_passage_of_its_own(text):
+    passages = split_markdown("file", f"---\n\nFirst.\n\n---\n\nNew.\n\n{text}\n").passages
+    assert [passage.text for passage in passages] == ["First.", "New.", text]

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
+from memoradb.bulk.files import blocks
 from memoradb.core.errors import ArgumentError, ConfigurationError, ForeignDirectory, OutcomeUnknown
 from memoradb.sample import python_library
 from memoradb.server.wire.calls import Calling
@@ -35,6 +36,7 @@ def test_the_holder_exports_and_imports(held, tmp_path, form):
 def test_paths_are_relative_to_the_command(held, tmp_path):
     (tmp_path / "r.csv").write_text(":START_ID(P),:END_ID(P)\nb,a\nb,x\n")
     options = ["--data", "db", "--relationships", "S=r.csv", "--match", "P=P.k", "--bad-rows", "bad.csv"]
+    options += ["--bad-tolerance", "1"]
     environment = {**os.environ, "PYTHONPATH": str(Path(package.__file__).parents[1])}
     subprocess.run([sys.executable, "-m", "memoradb", "import", *options], cwd=tmp_path, env=environment, check=True)
     assert held.execute("MATCH (a)-[:S]->() RETURN a.k").rows == [("b",)]
@@ -69,6 +71,14 @@ def test_the_work_stops_when_either_side_leaves(held, monkeypatch, error):
     assert stopped.wait(30)
 
 
+def test_an_import_goes_on_when_its_holder_ends(held, tmp_path, monkeypatch):
+    monkeypatch.setattr(blocks, "BLOCK_BYTES", 20)
+    (tmp_path / "t.csv").write_text("town\n" + "Lund\n" * 200)
+    bulk.run(held.path, "import_csv", {"nodes": {"T": tmp_path / "t.csv"}}, lambda *_: held.close())
+    with package.open(held.path) as db:
+        assert db.execute("MATCH (t:T) RETURN count(*)").value() == 200
+
+
 def test_a_client_of_a_server_may_not_call(tmp_path):
     call = Calling("bulk", {"operation": "export_jsonl", "path": str(tmp_path / "a.jsonl")}, print)
     with serve() as served, served.socket() as connection:
@@ -84,6 +94,6 @@ def test_the_holder_writes_hints_for_the_interface_of_the_caller(held, tmp_path)
     program = "import memoradb; memoradb.open('db').import_csv(nodes='t.csv', bad_tolerance=1)"
     environment = {**os.environ, "PYTHONPATH": str(Path(package.__file__).parents[1])}
     said = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, capture_output=True).stderr
-    assert b"`bad_tolerance`" in said and b"--bad" not in said
+    assert b"bad_tolerance=2" in said and b"--bad" not in said
     refused = memoradb("import", "--data", held.path, tmp_path / "t.csv", "--bad-tolerance", "1")
     assert "--bad-tolerance" in str(refused.exception)

@@ -68,3 +68,19 @@ def test_the_command_knows_a_folder_of_documents_and_saves_its_plan(db):
     db.execute("MATCH (n) DETACH DELETE n")
     db.import_documents("docs")
     assert content(db) == planned
+
+
+def test_a_repeated_text_keeps_its_key_when_another_copy_comes_before_it(db):
+    sections = [f"## {name}\n\nRestart it.\n\n" for name in ("Dev", "Prod", "Test")]
+    for start in (1, 0):
+        before = db.execute("MATCH (p:Passage) RETURN p.id, p.heading").rows
+        Path("docs/a.md").write_text("".join(sections[start:]))
+        db.import_documents("docs", update=True)
+    assert set(before) < set(db.execute("MATCH (p:Passage) RETURN p.id, p.heading").rows)
+
+
+def test_a_table_among_the_documents_does_not_make_an_update_delete_them():
+    memoradb("import", "docs")
+    Path("docs/t.csv").write_text("id,b\n1,2\n")
+    assert "no longer gives `Document`" in memoradb("import", "docs", "--update").exception.message
+    assert "such as picture.png" in memoradb("import", "docs", "--update", "--format", "documents").stderr

@@ -22,11 +22,13 @@ def _files_in(folder: str) -> list[str]:
     )
 
 
-def documents_in(folder: str) -> list[str]:
-    """Return the paths of the documents, from the folder. Raise ``ArgumentError`` if it is none."""
+def documents_in(folder: str) -> tuple[list[str], list[str]]:
+    """Return the paths of the documents and of the other files from a folder, or raise ``ArgumentError``."""
     if not os.path.isdir(folder):
         raise ArgumentError(f"There is no folder {folder}.")
-    return [name for name in _files_in(folder) if name.lower().endswith(ENDINGS)]
+    names = _files_in(folder)
+    documents = [name for name in names if name.lower().endswith(ENDINGS)]
+    return documents, sorted(set(names).difference(documents))
 
 
 def holds_only_documents(path: str) -> bool:

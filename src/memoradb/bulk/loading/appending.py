@@ -6,7 +6,7 @@ their nodes from the record.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Sequence
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -18,9 +18,7 @@ from memoradb.core.errors import ArgumentError, ConstraintError, EntityNotFound,
 from memoradb.storage.view import Element
 
 from ..mapping.rows import NodeRows, RelationshipRows
-from ..planning.links import key_names
 from ..values.ids import shown
-from ..values.names import plain_name
 from .fitting import Fitting
 from .graph import Writer, joined_ids
 from .graph_import import Sink
@@ -54,12 +52,9 @@ class Appending(Sink):
         self._fitting.hold_keys(size and size + sum(index.memory_bytes for index in self._known_keys.values()))
 
     def refuse_known_keys(self, rows: NodeRows) -> None:
-        """Raise an error if the graph had a node with the first label and the key of a row.
-
-        A table that nothing refers to has no key in its plan, but may have a column that is named like one.
-        """
+        """Raise an error if the graph had a node with the first label and the key of a row."""
         for labels, at in rows.labels.groups(rows.count):
-            key = rows.key_properties or _named_key(labels, rows.columns)
+            key = Kind.of(rows, labels).key
             if labels and key and len(index := self._index(labels[0], key)):
                 keys = keys_in(rows.columns, key)
                 keys = keys if at is None else keys.take(at)
@@ -127,11 +122,6 @@ class Appending(Sink):
         attempt = replace(attempt, progress=progress)
         self._ledger.commit(writer, replace(self._ledger.record, attempt=attempt))
         self.attempt = attempt
-
-
-def _named_key(labels: Sequence[str], columns: Iterable[str]) -> tuple[str, ...]:
-    by_plain_name = {plain_name(name): name for name in columns}
-    return next(((by_plain_name[name],) for name in map(plain_name, key_names(labels)) if name in by_plain_name), ())
 
 
 def extended(attempt: Attempt, writer: Writer, made: list[tuple[Kind, Made]]) -> Attempt:

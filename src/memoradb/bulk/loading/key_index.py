@@ -33,9 +33,13 @@ class KeyIndex:
     def of(graph: Graph, ids: IntArray, properties: Sequence[str]) -> KeyIndex:
         """Index some nodes of the graph by the keys that they store."""
         index = KeyIndex()
-        if len(ids):
-            index.add(keys_in({name: graph.values(Element.NODE, ids, name) for name in properties}, properties), ids)
+        index.add_stored(graph, ids, properties)
         return index
+
+    def add_stored(self, graph: Graph, ids: IntArray, properties: Sequence[str]) -> None:
+        """Add some nodes of the graph."""
+        if len(ids):
+            self.add(keys_in({name: graph.values(Element.NODE, ids, name) for name in properties}, properties), ids)
 
     def __len__(self) -> int:
         return len(self.first) + len(self._repeated)

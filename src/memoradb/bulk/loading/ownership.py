@@ -15,6 +15,8 @@ from memoradb.storage.view import Element
 
 from ..mapping.plan import ForeignKey
 from ..mapping.rows import NodeRows, RelationshipRows
+from ..planning.links import key_names
+from ..values.names import plain_name
 from .graph import NO_IDS, Graph, joined_ids
 
 _STORED: Final = "<i8"
@@ -46,11 +48,19 @@ class Kind(Struct, frozen=True, omit_defaults=True, order=True):
     @staticmethod
     def of(rows: NodeRows | RelationshipRows, names: tuple[str, ...]) -> Kind:
         """Return the kind of those rows of a part that have some labels or a type."""
+        if isinstance(rows, NodeRows) and rows.keys is None:
+            return Kind(True, names, ":".join(names), _named_key(names, rows.columns))
         if isinstance(rows, NodeRows):
-            return Kind(True, names, rows.space, rows.key_properties)
+            return Kind(True, names, rows.space, rows.key_properties or _named_key(names, rows.columns))
         if isinstance(rows.entry, ForeignKey):
             return Kind(False, names[:1], holder=Holder.END if rows.entry.reverse else Holder.START)
         return Kind(False, names[:1])
+
+
+def _named_key(labels: Sequence[str], columns: Iterable[str]) -> tuple[str, ...]:
+    """Return the column that is named like a key. A table that nothing refers to gets none in its plan."""
+    by_plain_name = {plain_name(name): name for name in columns}
+    return next(((by_plain_name[name],) for name in map(plain_name, key_names(labels)) if name in by_plain_name), ())
 
 
 class Group(Struct, frozen=True):

@@ -20,7 +20,7 @@ from memoradb.documents.passages import Passage, Split, split_markdown, split_pa
 
 from ..files import blocks
 from ..files.document_files import TABLES, documents_in
-from ..hints import Use, did_you_mean
+from ..hints import Use, counted, did_you_mean
 from ..values.bad_row import BadRow
 from ..values.choices import choice_of, names_in_cell
 from ..values.ids import Keys
@@ -51,7 +51,9 @@ class DocumentReader(Reader):
     def names_in(self, folder: str) -> list[str]:
         """Return the documents that a folder had when it was first asked for."""
         if folder not in self._names:
-            self._names[folder] = documents_in(folder or ".")
+            self._names[folder], others = documents_in(folder or ".")
+            if others:
+                self.note(f"{folder}: left out {counted(len(others), 'file')} of other formats, such as {others[0]}")
         return self._names[folder]
 
     def files_behind(self, given: Sequence[Any]) -> list[str]:
@@ -129,9 +131,11 @@ class DocumentTable(Table):
         if self._table == "documents":
             yield path, split.title
             return
-        seen = Counter[str]()
+        seen, texts = Counter[str](), Counter(passage.text for passage in split.passages)
         for passage in split.passages:
-            id = f"{path}#{digest(passage.text.encode()).hex()[:_HASH_DIGITS]}"
+            # A number alone would pass from one section to another when a further copy comes before it.
+            hashed = passage.text if texts[passage.text] == 1 else f"{passage.heading}\n{passage.text}"
+            id = f"{path}#{digest(hashed.encode()).hex()[:_HASH_DIGITS]}"
             seen[id] += 1
             yield id if seen[id] == 1 else f"{id}-{seen[id]}", path, *passage
 

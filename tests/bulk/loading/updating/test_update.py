@@ -168,6 +168,14 @@ def test_a_file_of_changes_keeps_the_rest_and_moves_its_own_links(db):
     assert rows(db) == [{"id": 1}, {"id": 2, "boss": 1}]
 
 
+def test_a_renamed_key_column_keeps_its_nodes(db):
+    load(db, "id,name\n1,Ada\n")
+    db.execute("MATCH (p) SET p.own = 1")
+    assert load(db, "ID,name\n1,Ada\n", update=True) == Imported(0, 0, update=Updated(changed_nodes=1))
+    assert load(db, "ID,name\n2,Ada\n", update=True, key="name") == Imported(0, 0, update=Updated(changed_nodes=1))
+    assert rows(db) == [{"ID": 2, "name": "Ada", "own": 1}]
+
+
 def test_a_renamed_label_is_followed_once_the_plan_has_it(db):
     load(db, people(20), name="people")
     db.execute("CALL apoc.refactor.rename.label('P', 'Person')")

@@ -21,7 +21,7 @@ from ..graph import Graph, joined_ids
 from ..key_index import SEVERAL, KeyIndex, keys_in
 from ..ledger import Ledger
 from ..loader import columns_at
-from ..ownership import Kind, owners
+from ..ownership import Group, Kind, owners
 from .difference import Difference
 
 _NODE = Element.NODE
@@ -68,9 +68,16 @@ class NodeComparison:
 
     def _owned(self, space: str, key: tuple[str, ...]) -> KeyIndex:
         if (space, key) not in self._by_space:
-            ids = joined_ids(group.ids() for group in self.groups if group.kind.space == space and group.kind.key)
-            self._by_space[space, key] = KeyIndex.of(self._graph, ids, key)
+            index = self._by_space[space, key] = KeyIndex()
+            for group in self.groups:
+                if group.kind.space == space and group.kind.key:
+                    index.add_stored(self._graph, group.ids(), group.kind.key if self._is_renamed(group, key) else key)
         return self._by_space[space, key]
+
+    def _is_renamed(self, group: Group, key: tuple[str, ...]) -> bool:
+        """Return whether a key has a column that a group's nodes lack, which then stands for that of their own key."""
+        new = set(key).difference(group.kind.key) if len(key) == len(group.kind.key) else ()
+        return any(not columns_at({name: self._graph.values(_NODE, group.ids(), name)}, None) for name in new)
 
     def _unmatched(self, label: str, key: tuple[str, ...]) -> KeyIndex:
         """Index the nodes of a label, except those that the source has made under it with a key."""
@@ -148,8 +155,9 @@ class NodeComparison:
         difference.keep(kind, ids, tuple(properties))
 
     def _check_type(self, kind: Kind, key: str, first: IntArray, values: Column) -> None:
-        stored, given = (type_name(column.item(0)) for column in (self._graph.values(_NODE, first, key), values))
-        if stored != given:
+        before = self._graph.values(_NODE, first, key).item(0)
+        stored, given = type_name(before), type_name(values.item(0))
+        if before is not None and stored != given:
             raise ArgumentError(
                 f"The key `{key}` of `{':'.join(kind.names)}` is stored as {stored}, but the source now has {given}.",
                 hint=f"Correct the source, or change the type with {Use('retype', key)}.",

@@ -16,6 +16,7 @@ from memoradb.storage.view import Element
 
 from ...hints import Use, counted
 from ...mapping.rows import NodeRows, RelationshipRows
+from ...values.columns import named
 from ...values.ids import Keys
 from ...values.recorded_types import RecordedType
 from ..fitting import Fitting
@@ -46,12 +47,14 @@ class Update(Sink):
         self._nodes = NodeComparison(ledger, self.difference, options.retype, options.keep_missing)
         self._types: dict[str, TypeComparison] = {}
         self._rows = 0
+        self._labels: set[str] = set()
         self.objections: list[ConfigurationError] = []
         """What the guards have against the update."""
         self.notes: list[str] = []
 
     def nodes(self, rows: NodeRows) -> IntArray:
         self._rows += rows.count
+        self._labels.update(label for labels, _ in rows.labels.groups(rows.count) for label in labels)
         return self._nodes.compare(rows)
 
     def relationships(self, rows: RelationshipRows, starts: IntArray, ends: IntArray) -> None:
@@ -87,8 +90,17 @@ class Update(Sink):
         self._find_missing_nodes()
         self._find_missing_relationships(read_nodes)
         deleted = self.difference.deleted
-        if not self._rows and not self._options.delete_many and any(map(len, deleted.values())):
-            self.objections.insert(0, _too_many("The source has no rows, so the update would delete all that it made"))
+        labels = {label for group in self._nodes.groups for label in group.kind.names}
+        if not self._options.delete_many and any(map(len, deleted.values())):
+            if not self._rows:
+                self.objections.insert(
+                    0, _too_many("The source has no rows, so the update would delete all that it made")
+                )
+            elif labels and labels.isdisjoint(self._labels):
+                cause = (
+                    f"The source no longer gives {named(sorted(labels))}, as when its format or its name has changed"
+                )
+                self.objections.insert(0, _too_many(f"{cause}, so the update would delete all its nodes"))
         attached = self._graph.attached(deleted[Element.NODE])
         if len(foreign := attached[~is_in(attached, deleted[Element.RELATIONSHIP])]):
             deleted[Element.RELATIONSHIP] = joined_ids([deleted[Element.RELATIONSHIP], foreign])
