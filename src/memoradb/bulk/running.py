@@ -21,8 +21,6 @@ from .loading.graph import Graph
 from .loading.graph_import import GraphImport, Imported, Sink
 from .loading.ledger import Attempt, Ledger, Record
 from .loading.updating.counts import Updated
-from .loading.updating.nodes import require_key
-from .loading.updating.update import Update
 from .loading.versions import Loaded, Version
 from .loading.whole import all_or_nothing, attempt_to_continue, finished, is_loaded, take_back
 from .mapping import plan_report
@@ -128,6 +126,8 @@ class _Running:
         following, job = self._run.following, self.job()
         sink = Appending(ledger, attempt, self._graph.fitting(job.all_key_bytes), self._checksum)
         if following.update:
+            from .loading.updating.nodes import require_key
+
             sink.check = require_key
         elif following.name and not following.append and not ledger.record.is_partial:
             sink.check = sink.refuse_known_keys
@@ -162,6 +162,8 @@ class _Running:
 
     def update(self, ledger: Ledger, version: Version) -> Imported:
         """Make the graph equal the source."""
+        from .loading.updating.update import Update
+
         run = self._run
         if self._has_nothing_to_compare(ledger.record, version) and (added := self.add(ledger, version)) is not None:
             return replace(added, update=Updated())

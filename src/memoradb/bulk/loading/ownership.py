@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.arrays import is_run
 from memoradb.core.codec import zstd
 from memoradb.core.columns import IntArray
 from memoradb.storage.view import Element
@@ -97,7 +98,9 @@ class Ownership(Struct, frozen=True):
         """
         if not len(ids):
             return self
-        ids = np.sort(ids, kind="stable")  # linear for the usual ascending ids
+        if is_run(ids):
+            return self._with(kind, np.array([ids[0], ids[-1] + 1]), properties)
+        ids = np.sort(ids, kind="stable")  # linear if they mostly ascend
         breaks = np.flatnonzero(np.diff(ids) != 1)
         return self._with(kind, joined_ids([ids[:1], ids[breaks] + 1, ids[breaks + 1], ids[-1:] + 1]), properties)
 

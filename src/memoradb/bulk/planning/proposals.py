@@ -45,6 +45,11 @@ class Proposer:
 
     def run(self) -> list[Replaced]:
         """Add the links, and return the entries of the tables that have turned out to hold relationships."""
+        if self._links.is_update and not self._links.guesses:  # advice on links would cost more than the update
+            for table in self._tables:
+                if table.has_named_key:
+                    self._choose_key(table)
+            return []
         findings = {table: self._findings(table) for table in self._tables}
         referred_to = {found.target for of_table in findings.values() for found in of_table if found.is_likely}
         converted: dict[Table, Sequence[_End]] = {}
@@ -53,7 +58,7 @@ class Proposer:
                 if table not in referred_to and (ends := self._clear_ends(table, findings[table])):
                     converted[table] = ends
         nodes = [table for table in self._tables if table not in converted]
-        if self._links.guesses or self._links.is_reviewed or self._links.index or self._links.is_update:
+        if self._links.guesses or self._links.is_reviewed or self._links.index:
             clear = [found for of_table in findings.values() for found in of_table if not found.doubt]
             by_key = {found.target for found in clear if found.key == found.target.key and self._links.guesses}
             for table in nodes:
