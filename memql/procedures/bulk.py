@@ -6,7 +6,7 @@ A caller that is restricted to some spaces has records of its own, so it learns 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -21,7 +21,6 @@ from .registry import Procedure, Rows, make_procedure
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
-    from ..session import QueryEngine
 
 
 def procedures() -> Iterable[Procedure]:
@@ -58,7 +57,7 @@ def _position(context: Context) -> Rows:
 
 def _edits(context: Context, since: int, source: str) -> Rows:
     try:
-        edits = edits_since(cast("QueryEngine", context.engine).storage.history, since, context.position, source)
+        edits = edits_since(past_of(context).history, since, context.position, source)
     except HistoryUnavailable:
         yield {"edits": None}
         return

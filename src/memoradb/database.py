@@ -467,6 +467,7 @@ class Database(Imports, Exports, HasMemory):
         return Result(self.backend.execute(query, parameters, options_of(query, parameters, None, read_only)))
 
     def _check_outside_blocks(self, what: str) -> None:
+        self._check_open()
         if block_around(self.backend, self._settings) is not None:
             raise cannot_join(what)
 
@@ -477,7 +478,6 @@ class Database(Imports, Exports, HasMemory):
             return StatementGraph(self._run, self._begin_loading)
         from .bulk.loading.engine_graph import EngineGraph
 
-        self._check_open()
         self.backend.local().check_import()
         return EngineGraph(self._storage)
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Final, NamedTuple
+from collections.abc import Iterable
+from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
@@ -12,8 +13,8 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.origin import Origin
 
+from ..changeset import Changeset
 from ..view import Element
-from .history import History
 
 IMPORT_TOOL: Final = "import"
 """The ``tool`` of an import's transactions. Their ``reason`` is the name of the source."""
@@ -27,7 +28,16 @@ class Edit(NamedTuple):
     ids: IntArray
 
 
-def edits_since(history: History, since: int, upto: int, source: str) -> list[Edit]:
+class _Commit(Protocol):
+    @property
+    def changeset(self) -> Changeset: ...
+
+
+class _History(Protocol):
+    def changes(self, after: int, upto: int, *, values: bool) -> Iterable[_Commit]: ...
+
+
+def edits_since(history: _History, since: int, upto: int, source: str) -> list[Edit]:
     """Return the edits up to a position. ``since`` is the state from which an import of the source has committed.
 
     Raises:

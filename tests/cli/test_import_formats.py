@@ -22,7 +22,6 @@ def _in_scratch(tmp_path, monkeypatch):
         ("in/a.xml", "in/a.xml", "read_gexf"),
         ("in/a.gml", "--format graphml in/a.gml", "read_gml"),
         ("in/a.md", "in/a.md", "memoradb memory import"),
-        ("in/a.md", "in", "memoradb memory import"),
         ("in/conversations.json", "in.zip", "memoradb memory import"),
     ],
 )

@@ -236,8 +236,8 @@ def test_tags_that_a_reply_shows_to_the_user_stay(db, bring, reply):
 
 MISREAD = {
     "Quotes.txt": (CLIPPINGS, f"{FORMATS}.notes.without_false_headings", lambda text: text, "page 1"),
-    "a.html": (wiki_page(ARTICLE), f"{FORMATS}.pages.remove_surroundings", lambda *_: False, "stair"),
-    "a.docx": (with_equation(run("θ")), f"{FORMATS}.word_parts.simplified", lambda _, part: part, "angle"),
+    "a.html": (wiki_page(ARTICLE), "memoradb.documents.pages.remove_surroundings", lambda *_: False, "stair"),
+    "a.docx": (with_equation(run("θ")), "memoradb.documents.word_parts.simplified", lambda _, part: part, "angle"),
     "conversations.json": (
         chat(("human", "Hi"), ("assistant", "<antThinking>Hm.</antThinking>Hello.")),
         f"{FORMATS}.claude._without_reasoning",

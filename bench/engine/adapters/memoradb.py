@@ -14,7 +14,7 @@ from .queries import CYPHER, EDGES, NODES
 
 PACKAGES = ("core", "grammar", "storage", "memql", "bulk", "result", "database")
 """The packages that an embedded database imports lazily. They are imported up front so that no timing includes it."""
-NEEDING_EXTRAS = (".lower.", ".alchemy")
+NEEDING_EXTRAS = (".lower.", ".alchemy", ".readings", ".mysql", ".postgresql")
 """Parts of the names of modules that need a library which the peers' environment lacks."""
 
 

@@ -44,6 +44,11 @@ class Input(NamedTuple):
     unique_keys: Sequence[tuple[str, str]] = ()
     """The label and property of each key that gets a constraint."""
 
+    @property
+    def has_header(self) -> bool:
+        """Whether all files name their columns."""
+        return not self.has_graphs and self.tables is not None and self.tables.reader.has_header
+
     @staticmethod
     def of_tables(source: TableSource) -> Input:
         """Return the input that is only tables."""
@@ -168,7 +173,7 @@ class _Running:
         if self._has_nothing_to_compare(ledger.record, version) and (added := self.add(ledger, version)) is not None:
             return replace(added, update=Updated())
         job = self.job()
-        update = Update(ledger, run.following, self._graph.fitting(job.all_key_bytes))
+        update = Update(ledger, run.following, self._graph.fitting(job.all_key_bytes), self._input.has_header)
         done = job.run(update)
         version.check_unchanged()
         update.finish()

@@ -79,7 +79,20 @@ def source_name(arguments: Mapping[str, Any]) -> str:
     parts = sorted(set(_named(inputs, label))) or [(label, _FRAME)]  # columns have no argument among these
     if any(place == _FRAME for _, place in parts) and not arguments.get("update"):
         return ""
-    return ", ".join(f"{label}={place}" if label else place for label, place in parts)
+    name = ", ".join(f"{label}={place}" if label else place for label, place in parts)
+    ends = [_end_label(arguments.get(side)) for side in ("source", "target")]
+    return f"{name} from {ends[0] or 'any'} to {ends[1] or 'any'}" if name.endswith(_FRAME) and any(ends) else name
+
+
+def _end_label(end: object) -> str:
+    """Return the label in ``COLUMN:LABEL`` or (label, key, column). Frames of one type differ in nothing else."""
+    match end:
+        case str() if ":" in end:
+            return end.rpartition(":")[2]
+        case (str(label), _, _):
+            return label
+        case _:
+            return ""
 
 
 def _named(given: Any, label: str) -> Iterator[tuple[str, str]]:

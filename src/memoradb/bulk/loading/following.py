@@ -35,6 +35,11 @@ class Following:
             given["retype"] = (retype,) if isinstance(retype, str) else tuple(retype)
         if "update" in given and "append" in given:
             raise ConfigurationError(f"Give either {Use('update', True)} or {Use('append', True)}.")
+        if "retype" in given and "keep_missing" in given:
+            raise ConfigurationError(
+                f"{Use('retype')} needs all rows, or those that are missing would keep the old type.",
+                hint=f"Give the whole source with {Use('update', True)}, and without {Use('keep_missing')}.",
+            )
         if "update" not in given and (unused := min(given.keys() - {"append"}, default="")):
             raise ConfigurationError(f"{Use(unused)} is for an update.", hint=f"Add {Use('update', True)}.")
         return Following(source_name(arguments), **given)

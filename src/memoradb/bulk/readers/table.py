@@ -212,6 +212,8 @@ class Reader(ABC):
 
     types_ids: ClassVar[bool] = False
     """Whether the format has only texts, so that ``id_type`` is what parses an id, and a misfit is a bad row."""
+    has_header: ClassVar[bool] = True
+    """Whether a file names its columns. Otherwise a column that it lacks cannot be told from one that is null."""
 
     def __init__(self, options: ValueOptions) -> None:
         self.options = options

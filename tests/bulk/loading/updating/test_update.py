@@ -239,7 +239,15 @@ def test_a_dry_run_counts_the_edits_that_it_would_overwrite_and_the_vectors_that
     assert "1 edit of `age`" in "".join(done.notes) and "vector `embedding`" in "".join(done.notes)
 
 
-@pytest.mark.parametrize("options", [{"keep_missing": True}, {"retype": "a"}, {"update": True, "append": True}])
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"keep_missing": True},
+        {"retype": "a"},
+        {"update": True, "append": True},
+        {"update": True, "keep_missing": True, "retype": "a"},
+    ],
+)
 def test_an_option_that_could_have_no_effect_is_refused(db, options):
     refused(db, ConfigurationError, "update=True", people(1), **options)
 
@@ -359,3 +367,39 @@ def test_a_single_file_is_loaded_once_and_can_be_updated(db):
         db.import_parquet("p.parquet", label="P")
     db.import_parquet("p.parquet", label="P", key="id", update=True)
     assert rows(db) == [{"id": 2}, {"id": 3}]
+
+
+@pytest.mark.parametrize("other", [[], [{"id": 2, "x": 6}]])
+def test_an_object_in_a_file_of_changes_is_a_whole_row(db, other):
+    def update(objects, **options):
+        Path("p.jsonl").write_text("\n".join(map(json.dumps, objects)))
+        db.import_jsonl(nodes={"P": "p.jsonl"}, update=True, **options)
+
+    update([{"id": number, "x": 5, "y": 1} for number in (1, 2, 3)])
+    update([{"id": 1, "y": 2}, *other], keep_missing=True)
+    assert rows(db)[::2] == [{"id": 1, "y": 2}, {"id": 3, "x": 5, "y": 1}]
+
+
+def test_frames_of_one_type_between_other_labels_are_other_sources(db):
+    for label in "PQ":
+        db.import_nodes(label, {"id": [1, 2]}, key="id")
+        db.import_relationships("IN", {"a": [1], "b": [2]}, source=f"a:{label}", target=(label, "id", "b"), update=True)
+    assert db.execute("MATCH (a)-[:IN]->() RETURN labels(a)[0] AS a ORDER BY a").column("a") == ["P", "Q"]
+
+
+@pytest.mark.parametrize(("before", "after"), [(["mon"], ["wed"]), (["mon", "tue"], ["mon", "tue", "wed"])])
+def test_a_file_of_changes_overwrites_none_of_several_parallel_relationships(db, before, after):
+    db.import_nodes("P", {"id": [1, 2]}, key="id")
+    for days in (before, ["wed"], ["wed"]):
+        links = {"a": [1] * len(days), "b": [2] * len(days), "day": days}
+        db.import_relationships("IN", links, source="a", target="b", update=True, keep_missing=True)
+    assert db.execute("MATCH ()-[r]->() RETURN r.day AS day ORDER BY day").column("day") == after
+
+
+@pytest.mark.parametrize("keep_missing", [False, True])
+def test_a_label_that_follows_the_name_of_a_dated_file_is_refused(db, keep_missing):
+    for name in ("o-1.csv", "o-2.csv"):
+        Path(name).write_text("id\n1\n")
+    db.import_csv("o-1.csv", name="o", update=True)
+    with pytest.raises(ConfigurationError, match='label="O1"'):
+        db.import_csv("o-2.csv", name="o", update=True, keep_missing=keep_missing)

@@ -47,10 +47,10 @@ def require_key(rows: NodeRows) -> None:
 class NodeComparison:
     """Finds the node of each row. If the source owns none, it adopts one that has the label and the key."""
 
-    def __init__(self, ledger: Ledger, difference: Difference, retyped: Collection[str], keeps_missing: bool) -> None:
+    def __init__(self, ledger: Ledger, difference: Difference, retyped: Collection[str], keeps_columns: bool) -> None:
         self._ledger, self._difference = ledger, difference
         self._graph: Graph = ledger.graph
-        self._retyped, self._keeps_missing = retyped, keeps_missing
+        self._retyped, self._keeps_columns = retyped, keeps_columns
         self.groups = ledger.record.made.of(_NODE)
         self._by_space: dict[tuple[str, tuple[str, ...]], KeyIndex] = {}
         self._by_label: dict[tuple[str, tuple[str, ...]], KeyIndex] = {}
@@ -146,7 +146,7 @@ class NodeComparison:
         for number in distinct(numbers[numbers >= 0]).tolist():
             group, own = self.groups[number], ids[numbers == number]
             for key in set(group.properties).difference(columns):
-                if self._keeps_missing and key not in rows.columns:
+                if self._keeps_columns and key not in rows.columns:
                     properties.add(key)
                 else:
                     difference.set_values(_NODE, own, key, None)

@@ -59,9 +59,11 @@ def paired(ordered: IntArray, codes: IntArray) -> IntArray:
 class TypeComparison:
     """The relationships of one type. If the source has made none, it adopts those that equal a row in their ends."""
 
-    def __init__(self, ledger: Ledger, difference: Difference, type: str, keeps_missing: bool) -> None:
+    def __init__(
+        self, ledger: Ledger, difference: Difference, type: str, keeps_missing: bool, keeps_columns: bool
+    ) -> None:
         self._graph = graph = ledger.graph
-        self._difference, self._keeps_missing = difference, keeps_missing
+        self._difference, self._keeps_missing, self._keeps_columns = difference, keeps_missing, keeps_columns
         self._groups = [group for group in ledger.record.made.of(_LINK) if group.kind.names == (type,)]
         self._properties = {key for group in self._groups for key in group.properties}
         if self._groups and not ledger.record.is_partial:
@@ -96,11 +98,11 @@ class TypeComparison:
 
     def _compared(self, columns: Mapping[str, Column]) -> list[str]:
         """Return the properties in which a relationship must equal its row."""
-        return sorted((self._properties & self._given if self._keeps_missing else self._properties).union(columns))
+        return sorted((self._properties & self._given if self._keeps_columns else self._properties).union(columns))
 
     def _take(self, places: IntArray, rows: _Rows) -> None:
         self._is_taken[places] = True
-        absent = self._properties - self._given if self._keeps_missing else ()
+        absent = self._properties - self._given if self._keeps_columns else ()
         self._difference.keep(rows.kind, self._ids.take(places), (*rows.columns, *absent))
 
     def _add(self, rows: _Rows) -> None:
@@ -134,6 +136,8 @@ class TypeComparison:
         self._waiting = []
         for rows in [self._without_equal(rows) for rows in waiting]:
             free = np.flatnonzero(~self._is_taken)
+            if self._keeps_missing:  # a file of changes does not say which of several parallel ones it means
+                free = free[~is_in(self._codes.take(free), _repeated(self._codes))]
             places = _among(free, paired(self._codes.take(free), self._code(rows.starts, rows.ends)))
             alike = self._link_alike(places, rows)
             changed, at = rows.take(alike), places.take(alike)
@@ -146,7 +150,7 @@ class TypeComparison:
         """Take the relationships that equal some rows, where there is a choice among parallel ones."""
         free, codes = np.flatnonzero(~self._is_taken), self._code(rows.starts, rows.ends)
         own = self._codes.take(free)
-        parallel = joined_ids(ordered[1:][ordered[1:] == ordered[:-1]] for ordered in (own, np.sort(codes)))
+        parallel = joined_ids(map(_repeated, (own, np.sort(codes))))
         free, candidates = free[is_in(own, parallel)], np.flatnonzero(is_in(codes, parallel))
         if not (len(free) and len(candidates)):
             return rows
@@ -173,6 +177,10 @@ class TypeComparison:
             self._difference.keep(kind, self._ids[stays], self._groups[number].properties)
             goes &= ~stays
         return int((numbers >= 0).sum()), self._ids[goes], self._starts[goes], self._ends[goes]
+
+
+def _repeated(ordered: IntArray) -> IntArray:
+    return ordered[1:][ordered[1:] == ordered[:-1]]
 
 
 def _among(positions: IntArray, places: IntArray) -> IntArray:

@@ -39,12 +39,13 @@ LOST_SHARE_MAX: Final = 0.1
 class Update(Sink):
     """Collects the difference. After the last row, call ``finish``, and then ``commit`` unless it is a dry run."""
 
-    def __init__(self, ledger: Ledger, options: Following, fitting: Fitting) -> None:
+    def __init__(self, ledger: Ledger, options: Following, fitting: Fitting, has_header: bool = True) -> None:
         self._ledger, self._options, self._fitting = ledger, options, fitting
         self._graph = ledger.graph
         self.own = ledger.record.made
         self.difference = Difference(ledger.graph)
-        self._nodes = NodeComparison(ledger, self.difference, options.retype, options.keep_missing)
+        self._keeps_columns = options.keep_missing and has_header
+        self._nodes = NodeComparison(ledger, self.difference, options.retype, self._keeps_columns)
         self._types: dict[str, TypeComparison] = {}
         self._rows = 0
         self._labels: set[str] = set()
@@ -71,7 +72,9 @@ class Update(Sink):
 
     def _of_type(self, type: str) -> TypeComparison:
         if type not in self._types:
-            self._types[type] = TypeComparison(self._ledger, self.difference, type, self._options.keep_missing)
+            self._types[type] = TypeComparison(
+                self._ledger, self.difference, type, self._options.keep_missing, self._keeps_columns
+            )
         return self._types[type]
 
     def kept_nodes(self, space: str, keys: Keys) -> IntArray:
@@ -90,17 +93,8 @@ class Update(Sink):
         self._find_missing_nodes()
         self._find_missing_relationships(read_nodes)
         deleted = self.difference.deleted
-        labels = {label for group in self._nodes.groups for label in group.kind.names}
-        if not self._options.delete_many and any(map(len, deleted.values())):
-            if not self._rows:
-                self.objections.insert(
-                    0, _too_many("The source has no rows, so the update would delete all that it made")
-                )
-            elif labels and labels.isdisjoint(self._labels):
-                cause = (
-                    f"The source no longer gives {named(sorted(labels))}, as when its format or its name has changed"
-                )
-                self.objections.insert(0, _too_many(f"{cause}, so the update would delete all its nodes"))
+        if not (len(read_nodes) or self._options.delete_many) and (objection := self._other_source()):
+            self.objections.insert(0, objection)
         attached = self._graph.attached(deleted[Element.NODE])
         if len(foreign := attached[~is_in(attached, deleted[Element.RELATIONSHIP])]):
             deleted[Element.RELATIONSHIP] = joined_ids([deleted[Element.RELATIONSHIP], foreign])
@@ -116,6 +110,20 @@ class Update(Sink):
         adopted = joined_ids(self._nodes.adopted)
         if count := int((owners(self._nodes.groups, adopted) < 0).sum()):
             self.notes.append(f"The source now owns {counted(count, 'node')} that had its keys already.")
+
+    def _other_source(self) -> ConfigurationError | None:
+        """Return the objection to a source that has none of its nodes any more, if it looks like another one."""
+        deletes = any(map(len, self.difference.deleted.values()))
+        if deletes and not self._rows:
+            return _too_many("The source has no rows, so the update would delete all that it made")
+        labels = sorted({label for group in self._nodes.groups for label in group.kind.names})
+        if labels and self._labels.isdisjoint(labels) and (deletes or self._labels):
+            return ConfigurationError(
+                f"The source no longer gives {named(labels)}, as when its format or its file's name has changed.",
+                hint=f"Name the label, as with {Use('label', labels[0])}. "
+                f"If its nodes are meant to have other labels, add {Use('delete_many', True)}.",
+            )
+        return None
 
     def _find_missing_nodes(self) -> None:
         existing, lost = Counter[str](), Counter[str]()

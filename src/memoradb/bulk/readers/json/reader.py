@@ -43,6 +43,8 @@ _NOTES_MAX: Final = 100
 class JsonReader(Reader):
     """Opens files of JSON records, and the arrays in a file that is one object, such as ``shop.json/orders``."""
 
+    has_header = False
+
     def __init__(self, options: ValueOptions) -> None:
         super().__init__(options)
         self.is_examined = True
