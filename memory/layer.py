@@ -126,21 +126,14 @@ class MemoryLayer(State):
                 response = operation.respond(call, checked)
                 if call.is_by_model and operation.is_list and not operation.writes:
                     _tell_of_missing(call, operation, checked, response)
+                results = response.result if operation.is_list else [response.result]
+                if operation.writes:
+                    _follow(call, operation, results)
             finally:
                 MEMOS.reset(memos)
                 call.state.account()
                 if call.unguarded is not call:
                     call.unguarded.state.account()
-            results = response.result if operation.is_list else [response.result]
-            if call.withdrawals and not operation.rearranges:
-                from .editing.repeats import follow_withdrawals  # loads NumPy
-                from .transfer.instruction_files import Files
-
-                follow_withdrawals(call, results, Files(call).note_on)
-            if call.created:
-                from .editing.repeats import withhold_repeats  # loads NumPy
-
-                withhold_repeats(call, call.created)
             if call.may_have_others() or "revision" in context.view.property_keys():
                 from .selecting.attribution import attribute_all  # loads NumPy
 
@@ -202,6 +195,19 @@ def _declaration(operation: Operation[Any, Any]) -> Procedure:
         catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
         is_internal=operation.is_internal,
     )
+
+
+def _follow(call: Call, operation: Operation[Any, Any], results: list[Any]) -> None:
+    """Withhold or release the messages that repeat what a write has hidden or revived, or that it has stored."""
+    if call.withdrawals and not operation.rearranges:
+        from .editing.repeats import follow_withdrawals  # loads NumPy
+        from .transfer.instruction_files import Files
+
+        follow_withdrawals(call, results, Files(call).note_on)
+    if call.created:
+        from .editing.repeats import withhold_repeats  # loads NumPy
+
+        withhold_repeats(call, call.created)
 
 
 def _tell_of_missing(

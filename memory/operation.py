@@ -63,7 +63,7 @@ class Written(OperationResult, msgspec.Struct, kw_only=True):
     transaction: Annotated[int | None, "The transaction number; pass it to `undo` to revert the change."] = None
 
 
-Repeats: TypeAlias = Annotated[int | None, "Number of messages that repeat what was taken back."]
+Repeats: TypeAlias = Annotated[int | None, "After hiding, the messages withheld with it. Otherwise call `repeats`."]
 StaleMark: TypeAlias = Annotated[str | None, "If evidence that it rests on has changed: a warning, and that evidence."]
 AuthorName: TypeAlias = Annotated[str | None, "The other person who said or stored it; none if it is the reader's."]
 FirstSpeaker: TypeAlias = Annotated[str | None, "Who said its first wording, if a person has corrected the text since."]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from functools import lru_cache
 from itertools import chain, islice
@@ -41,8 +41,10 @@ _CANDIDATES_MAX: Final = 4
 """The claims that are compared with one sentence."""
 _COVERED_MIN: Final = 0.1
 """The share of a claim's terms from which it is a candidate."""
-_RARE_MAX: Final = 10
+RARE_MAX: Final = 10
 """The most passages with a term that points to a claim by itself."""
+COMMON_WEIGHT: Final = 0.5
+"""What is left of an everyday word's weight. A small store cannot tell that "use" is common."""
 _UNUSUAL: Final = 3.5
 """The weight from which an old value counts alone in a short message: "yarn" may be in one passage of thirty."""
 _TOGETHER: Final = 1.5
@@ -143,15 +145,18 @@ def is_part_quoted(part: str, text: str) -> bool:
 class Rarity(dict[str, float]):
     """The weight of each term in a corpus, looked up when it is first needed."""
 
-    def __init__(self, corpus: Corpus) -> None:
-        self._corpus, self._rare = corpus, float(corpus.rarity(_RARE_MAX))
+    def __init__(self, corpus: Corpus, documents: Mapping[str, int] | None = None) -> None:
+        """``documents`` has the number of passages with some terms, if the caller has counted them."""
+        self._corpus, self._rare = corpus, float(corpus.rarity(RARE_MAX))
+        self._counted = documents or {}
         self._weights: dict[str, float] = corpus.table("rarities")
 
     def __missing__(self, term: str) -> float:
         if (weight := self._weights.get(term)) is None:
-            (postings,) = self._corpus.index.postings([term])
-            weight = self._weights[term] = float(self._corpus.rarity(max(1, postings.documents)))
-        self[term] = weight / 2 if term in COMMON_TERMS else weight  # a small store cannot tell that "use" is common
+            if (documents := self._counted.get(term)) is None:
+                documents = self._corpus.index.postings([term])[0].documents
+            weight = self._weights[term] = float(self._corpus.rarity(max(1, documents)))
+        self[term] = COMMON_WEIGHT * weight if term in COMMON_TERMS else weight
         return self[term]
 
     @property
@@ -260,9 +265,10 @@ class Claim(NamedTuple):
         is_rare = is_rare or (len(message) <= SHORT_MAX and rarity.has_rare(numbers))
         if is_rare and (by_number or not all(map(str.isdigit, numbers))):  # "plumtree88" is more than a number
             return True
-        likeness = rarity.share(self.terms, everything) * rarity.share(everything, self.terms)
-        if len(self.terms & everything) > 2 and likeness >= _ALIKE:
-            return True
+        # The second share needs the weight of each of the message's terms.
+        if len(self.terms & everything) > 2 and (covered := rarity.share(self.terms, everything)) >= _ALIKE:
+            if covered * rarity.share(everything, self.terms) >= _ALIKE:
+                return True
         for said, around in sentences_in(message, asked):
             covered = rarity.share(subject, said | around)
             if numbers:
@@ -313,7 +319,7 @@ def claim_of(old: str, new: str) -> Claim | None:
 
 def numbers_in(terms: Terms) -> Terms:
     """Return the terms that have a digit."""
-    return frozenset(term for term in terms if any(map(str.isdigit, term)))
+    return frozenset(term for term in terms if not term.isalpha() and any(map(str.isdigit, term)))
 
 
 def _marked(terms: Terms, text: str) -> Terms:

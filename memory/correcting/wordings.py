@@ -24,9 +24,8 @@ _STATEMENT_WORDS_MIN: Final = 3
 """Fewer words, such as "the cache", only name a topic."""
 _HIDDEN: Final = f"""\
 MATCH (m:Memory) WHERE m.retracted_text >= '' AND m.hidden = true AND coalesce(m.space, '') = $space
-RETURN m.id, [[m.content, m.former]]
-  + [(m)<-[:{REPEATS}]-(old) WHERE old.hidden IS NULL AND old.message IS NULL | [old.content, old.former]]
-ORDER BY m.id"""
+RETURN m.id, m.content, m.former,
+  [(m)<-[:{REPEATS}]-(old) WHERE old.hidden IS NULL AND old.message IS NULL | [old.content, old.former]]"""
 """Each hidden memory, with those that it had replaced. A message that is only withheld with one lacks the hash."""
 
 
@@ -107,8 +106,8 @@ class HiddenTexts:
         self.rows = rows
         self._indexed: list[tuple[str, Wording]] = []
         self._literal: list[tuple[str, Wording]] = []
-        for id, versions in checked(rows):
-            for content, former in versions:
+        for id, *own, replaced in checked(sorted(rows, key=lambda row: str(row[0]))):
+            for content, former in (own, *replaced):
                 for wording in wordings_of(str(content), former):
                     (self._indexed if wording.claim else self._literal).append((id, wording))
         self._index = ClaimIndex([wording.claim for _, wording in self._indexed if wording.claim])

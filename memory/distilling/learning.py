@@ -171,7 +171,7 @@ def _store_new(call: Call, rule: Any, rivals: list[Any], permits: object, run: s
     (stored,) = store_items(call, [rule], with_similar=False, withhold=bool(note))
     if stored.status in ("created", "pending"):
         call.rows(_MARK, id=stored.id, run=run)
-    if len(rivals) > 1:  # merged rules stay true, so no message is counted as outdated
+    if len(rivals) > 1:  # merged rules stay true, so nothing that rests on them is stale
         call.withdrawals[:] = [gone for gone in call.withdrawals if gone.id not in stored.ended]
     if rule["valid_to"]:
         stored.holds, stored.note = "nowhere", joined_notes(stored.note, _OVERRULED)

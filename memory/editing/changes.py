@@ -1,4 +1,4 @@
-"""Correct, replace, merge, forget and revive memories."""
+"""Correct, replace, mark and merge memories."""
 
 from __future__ import annotations
 
@@ -8,18 +8,16 @@ from typing import Any, Final, cast
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
-from memoradb.core.values import Element, Value
+from memoradb.core.values import Element
 
 from ..call import Call
 from ..fields import to_value
 from ..graph import spaces
-from ..graph.facts import Topic
 from ..graph.metadata import fields_of, members_of
 from ..graph.names import names_by_space
-from ..graph.predicates import Predicate
 from ..graph.writes import Writes
 from ..inputs import Item
-from ..local_time import has_passed, local, referred, refers_to
+from ..local_time import local, referred, refers_to
 from ..model import fields
 from ..model.access import MODEL_PIN
 from ..model.changing import Edit, topic_of
@@ -29,59 +27,20 @@ from ..model.fields import Use
 from ..model.former import FORMER, former_in
 from ..model.headings import kept_heading
 from ..model.reach import REACH
-from ..model.status import status_of
-from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
-from ..schema import CURRENT, MEDIUM, RESTS_ON, TRUST
+from ..schema import MEDIUM, RESTS_ON, TRUST
 from ..storing.items import Stored, check, check_not_hidden, store_items
 from ..storing.keys import TIMES
-from ..storing.rejection import KEYS, claims, retraction
+from ..storing.rejection import KEYS, claims
 from ..storing.withholding import policy_of
 from .foreign import check_not_promoted, foreign_source
+from .forgetting import ENDED, IS_DERIVED, forgettable
 from .stored_memory import StoredMemory
 
 _NAMES: Final = """\
 UNWIND $ids AS id MATCH (:Memory {id: id})-[r:ABOUT]->(n:Entity|Concept) RETURN id, id(r), n:Entity, n.key"""
 _UNLINK: Final = "UNWIND $links AS link MATCH ()-[r]->() WHERE id(r) = link DELETE r"
-_FORGETTABLE: Final = """\
-MATCH (m:Memory {id: $id})
-RETURN m {node: id(m), .id, .status, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
-_ENDED: Final = f"""\
-MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory {{ended_by: $id}})
-WHERE old.status IN {[*CURRENT, "ended"]} AND NOT coalesce(old.locked, false)"""
-_IS_DERIVED: Final = "old.own_valid_to IS NULL AND old.valid_to = coalesce(m.valid_from, m.at)"
-"""Earlier releases did not set ``own_valid_to``, so the times are compared too."""
-_MOVE_END: Final = f"{_ENDED} AND {_IS_DERIVED} SET old.valid_to = $start"
-_HAND_OVER: Final = f"""\
-{_ENDED}
-MATCH (next:Memory {{id: $next}}) WHERE next <> old
-SET old.ended_by = $next, old.valid_to =
-  CASE WHEN {_IS_DERIVED} THEN coalesce(next.valid_from, next.at) ELSE old.valid_to END
-CREATE (next)-[:SUPERSEDES]->(old)"""
-_RESTORE: Final = f"""\
-{_ENDED}
-SET old.valid_to = CASE WHEN {_IS_DERIVED} THEN null ELSE coalesce(old.own_valid_to, old.valid_to) END
-SET old.status = CASE old.status WHEN 'ended' THEN 'active' ELSE old.status END
-SET old.ended_by = null, old.own_valid_to = null
-RETURN old {{.id, .subject, .predicate, .space, .project}}"""
-_STILL_ENDED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id, status: 'ended'}) RETURN id"
-_SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
-"""Stores of version 0.1.0 can have ``SUPERSEDES`` and ``replaces`` that cross spaces."""
-_END_AGAIN: Final = f"""\
-MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory)
-WHERE old.status IN $current AND NOT coalesce(old.locked, false) AND {_SAME_SPACE}
-SET old.own_valid_to = CASE WHEN old.ended_by IS NULL THEN old.valid_to ELSE old.own_valid_to END
-SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
-_DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
-_SUPERSEDE: Final = f"""\
-UNWIND $others AS other MATCH (m:Memory {{id: $id}}), (old:Memory {{id: other}}) WHERE {_SAME_SPACE}
-MERGE (m)-[:SUPERSEDES]->(old)
-SET old.status = CASE old.status WHEN 'pending' THEN 'archived' ELSE old.status END
-RETURN id(old)"""
-_SAME_KEY: Final = """\
-MATCH (m:Memory {key: $key}) WHERE m.status IN $current AND coalesce(m.space, '') = coalesce($space, '')
-  AND coalesce(m.project, '') = coalesce($project, '')
-RETURN m.id"""
+_MOVE_END: Final = f"WITH $id AS id {ENDED} AND {IS_DERIVED} SET old.valid_to = $start"
 _ABSORB: Final = """\
 UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
 CREATE (m)-[:SUPERSEDES]->(old)"""
@@ -247,28 +206,6 @@ def restated(call: Call, memory: StoredMemory) -> dict[str, Any]:
     return {name: value for name, value in kept.items() if value} | foreign_source(call, memory)
 
 
-def supersede(call: Call, id: str, others: Iterable[str]) -> None:
-    """End memories in favour of another. Those that are gone or in another space are skipped."""
-    superseded: list[Any] = call.rows(_SUPERSEDE, id=id, others=sorted({*others}))
-    Edit(call).check(node for (node,) in superseded)
-    call.rows(_END_AGAIN, id=id, current=list(CURRENT))
-
-
-def admit(call: Call, edit: Edit, memory: StoredMemory) -> None:
-    """Apply what storing a withheld memory put off, if it is one. The caller makes it current in the same edit."""
-    values = memory.values
-    if is_admitted(values):
-        return
-    own_key = values.get("key") if memory.named_times() is None else None
-    scope = {name: values.get(name) for name in ("space", "project")}
-    same_key = call.rows(_SAME_KEY, key=own_key, **scope, current=list(CURRENT))
-    supersede(call, memory.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
-    if memory.topic and "functional" in values:
-        Predicate.read(call, memory.topic[1]).declare(call, values["functional"])
-    admitted = ADMITTED | {"replaces": None, "functional": None}
-    edit.set({memory.node: admitted}, overrides_lock=True, keeps_version=True)
-
-
 def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: bool) -> Stored:
     """Store a new memory that supersedes another. The caller has checked or overridden its lock."""
     old = memory.values
@@ -292,95 +229,18 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
         if settings.get("pinned") and stored.status == "reinforced":
             check_not_promoted(call, StoredMemory(call, stored.id), settings)
         if settings:
-            edit.set({forgettable(call, stored.id)["node"]: settings}, overrides_lock=True, keeps_version=True)
-    return stored
-
-
-def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
-    """Retract or archive a memory. Return its status and the ids of memories that become current again."""
-    return forget_all(call, [id], mode)[id]
-
-
-def forget_all(call: Call, ids: Iterable[str], mode: str, *, disputes: bool = True) -> dict[str, tuple[str, list[str]]]:
-    """Return ``forget_one`` for each id, settling each topic only after the last of its facts."""
-    statuses: dict[str, str] = {}
-    restored: dict[str, list[str]] = {}
-    last_of_topic: dict[Topic, str] = {}
-    with Edit(call, disputes=disputes) as edit:
-        for id in dict.fromkeys(ids):
-            memory = forgettable(call, id)
-            restored[id] = []
-            if memory["status"] in ("retracted", mode):
-                edit.check([memory["node"]], ends=True)
-                statuses[id] = status_of(call, memory["node"])
-                continue
-            statuses[id] = mode
             edit.set(
-                {memory["node"]: retraction(memory) if mode == "retracted" else {"status": mode}}, keeps_version=True
+                {forgettable(call, [stored.id])[stored.id]["node"]: settings}, overrides_lock=True, keeps_version=True
             )
-            released = _release_superseded(call, id, memory) if mode == "retracted" else []
-            edit.settle([])  # the next memory may be one of those
-            restored[id] = _not_ended(call, [old["id"] for old in released])
-            last_of_topic |= dict.fromkeys(filter(None, map(topic_of, (memory, *released))), id)
-        for topic, id in last_of_topic.items():
-            restored[id] += edit.settle([topic])
-    return {id: (status, restored[id]) for id, status in statuses.items()}
-
-
-def forgettable(call: Call, id: str) -> dict[str, Any]:
-    """Read a memory even if it is withheld, since a model may take back what it has proposed."""
-    rows: list[Any] = call.rows(_FORGETTABLE, id=id)
-    if not rows:
-        raise no_memory(call, id)
-    return rows[0][0]
-
-
-def _release_superseded(call: Call, id: str, memory: dict[str, Any]) -> list[Any]:
-    """Take back the ends that a retracted memory had caused, and return the memories concerned."""
-    is_replaced = memory["status"] == "ended" or (memory["status"] in CURRENT and memory["ended_by"])
-    if is_replaced:  # what it had replaced stays outdated
-        call.rows(_HAND_OVER, id=id, next=memory["ended_by"])
-    return [old for (old,) in call.rows(_RESTORE, id=id)]
-
-
-def _not_ended(call: Call, ids: list[str]) -> list[str]:
-    ended = {id for (id,) in call.rows(_STILL_ENDED, ids=ids)} if ids else set()
-    return [id for id in ids if id not in ended]
-
-
-def revive_one(call: Call, memory: StoredMemory) -> bool:
-    """Make a memory current, and end those it had superseded. Return False if there is nothing to take back."""
-    old = memory.values
-    has_expired = memory.is_current_or_lapsed and has_passed(memory.expiry, call.context.now_ns)
-    was_ended = old.get("status") == "ended" or (memory.status == "ended" and "ended_by" in old)
-    if memory.is_current_or_lapsed and not (has_expired or was_ended):
-        return False
-    values: dict[str, Value] = {"status": "active", "checked_at": call.now}
-    if "removed" in old:
-        values["removed"] = None
-    if has_expired:
-        values |= {"valid_to": None, "key": memory.key_for(old | {"valid_to": None})}
-    elif old["status"] == "ended" or "ended_by" in old:
-        values |= {"ended_by": None, "valid_to": None, "own_valid_to": None}
-    if old.get("status") == "retracted":
-        values |= dict.fromkeys(KEYS)
-    with Edit(call) as edit:
-        admit(call, edit, memory)
-        edit.set({memory.node: values})
-        call.rows(_DETACH_SUCCESSORS, id=memory.id)
-        call.rows(_END_AGAIN, id=memory.id, current=list(CURRENT))
-    # A forgotten fact returns to its place in the past, but an ended one cannot get ahead of a later one.
-    if was_ended and memory.topic is not None and (later := StoredMemory(call, memory.id).values.get("ended_by")):
-        raise ArgumentError(f"The later fact `{later}` ends memory `{memory.id}`.", hint="Retract that first.")
-    return True
+    return stored
 
 
 def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[str]:
     """Set or remove ``pinned`` or ``locked``, and return the ids of the memories that changed."""
-    memories = [StoredMemory(call, id) for id in dict.fromkeys(ids)]
+    memories = StoredMemory.all(call, dict.fromkeys(ids))
     changed = [memory for memory in memories if bool(memory.values.get(name)) != is_set]
     if name == "pinned" and is_set and not call.is_by_model:  # a person's pin lifts more
-        changed += [memory for memory in memories if memory.values.get(MODEL_PIN) and memory not in changed]
+        changed += [memory for memory in memories if memory.values.get(MODEL_PIN) and memory.values.get(name)]
     for memory in changed:
         check_not_promoted(call, memory, {name: is_set})
     with Edit(call) as edit:

@@ -22,6 +22,7 @@ from ..model.paragraphs import DOCUMENT_KINDS, as_prose, below_title, is_stateme
 from ..model.visibility import HIDDEN
 from ..model.withdrawals import REPEATS, How
 from ..schema import CURRENT, EDITED_TO
+from ..text.normalising import pattern_with_any
 
 _IS_PARAGRAPH: Final = f"m.key STARTS WITH '{KEY_PREFIX}' AND m.message IS NULL AND coalesce(m.space, '') = $space"
 HIDDEN_WITH: Final = f"[(m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->(root) | root.id]"
@@ -32,14 +33,12 @@ node: id(m), .id, .content, .former, .heading, .sources, session: [(m)-[:IN_SESS
 """The fields of a map projection of ``m`` that ``texts_of`` reads."""
 _HIDDEN: Final = f"""\
 MATCH (m:Memory) WHERE m.hidden = true AND {_IS_PARAGRAPH} RETURN m {{{PARAGRAPH}, roots: {HIDDEN_WITH}}}"""
-_ONE: Final = f"""\
-MATCH (m:Memory {{id: $id}}) WHERE m.key STARTS WITH '{KEY_PREFIX}' AND m.message IS NULL
+_AMONG: Final = f"""\
+UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE m.key STARTS WITH '{KEY_PREFIX}' AND m.message IS NULL
 RETURN m {{{PARAGRAPH}, .space, roots: []}}"""
 _WITH_WORD: Final = f"""\
-MATCH (m:Memory) WHERE {_IS_PARAGRAPH} AND m.status IN {list(CURRENT)} AND toLower(m.content) CONTAINS $word
+MATCH (m:Memory) WHERE {_IS_PARAGRAPH} AND m.status IN {list(CURRENT)} AND toLower(m.content) =~ $pattern
 RETURN m {{{PARAGRAPH}}}"""
-
-
 _EDITS: Final = f"""\
 UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node
 MATCH (n)-[:SUPERSEDES*0..]->(old:Memory) WHERE old.hidden = true AND old.{EDITED_TO} IS NOT NULL
@@ -183,20 +182,28 @@ def edits_of_hidden(call: Call, nodes: Collection[int]) -> dict[int, list[str]]:
     return dict(rows)
 
 
-def copies_of(call: Call, id: str) -> list[int]:
-    """Return the nodes of the current paragraphs that copy or have replaced a paragraph, or have it as a heading."""
-    rows: list[Any] = call.rows(_ONE, id=id)
-    if not rows or rows[0][0]["kind"] not in DOCUMENT_KINDS:
-        return []
-    ((memory,),) = rows
-    hidden, nodes = HiddenParagraphs([memory]), set(edits_of_hidden(call, [memory["node"]]))
-    for _, body in texts_of(memory):
-        words = [word for word in wording(body.partition("\n")[0][:_LABEL_CHARACTERS]).split() if word.isalnum()]
-        found: list[Any] = call.rows(
-            _WITH_WORD, space=memory["space"] or "", word=max(words, key=len, default="").lower()
-        )
+def copies_of(call: Call, ids: list[str]) -> dict[str, set[int]]:
+    """Find for each paragraph the nodes of the current ones that copy or have replaced it, or have it as a heading."""
+    rows: list[Any] = call.rows(_AMONG, ids=ids)
+    paragraphs = [memory for (memory,) in rows if memory["kind"] in DOCUMENT_KINDS]
+    copies = {memory["id"]: set[int]() for memory in paragraphs}
+    for node, roots in edits_of_hidden(call, [memory["node"] for memory in paragraphs]).items():
+        for id in copies.keys() & roots:
+            copies[id].add(node)
+    for space in {memory["space"] or "" for memory in paragraphs}:
+        own = [memory for memory in paragraphs if (memory["space"] or "") == space]
+        hidden, words = HiddenParagraphs(own), {_longest_word(body) for memory in own for _, body in texts_of(memory)}
+        found: list[Any] = call.rows(_WITH_WORD, space=space, pattern=pattern_with_any(words))
         for (other,) in checked(found):
             heading, text = texts_of(other)[-1]
-            if other["kind"] in DOCUMENT_KINDS and (hidden.copied_in(heading, text) or hidden.above(heading)):
-                nodes.add(other["node"])
-    return sorted(nodes - {memory["node"]})
+            for id in (
+                hidden.copied_in(heading, text) | hidden.above(heading) if other["kind"] in DOCUMENT_KINDS else ()
+            ):
+                copies[id].add(other["node"])
+    return {memory["id"]: copies[memory["id"]] - {memory["node"]} for memory in paragraphs}
+
+
+def _longest_word(body: str) -> str:
+    """Return a word that a copy has, and also a heading that quotes the start of the body."""
+    words = wording(body.partition("\n")[0][:_LABEL_CHARACTERS]).split()
+    return max(filter(str.isalnum, words), key=len, default="").lower()

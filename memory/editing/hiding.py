@@ -6,47 +6,56 @@ A hidden memory is ``retracted``, so that it is not learned again, and ``withhel
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from memoradb.core.pieces import checked
+
 from ..call import Call
+from ..correcting.overlap import TermLists
 from ..correcting.repeats import informed_replies
 from ..model.changing import Edit
-from ..model.visibility import BY_TOOL, HIDDEN, IS_ADMITTED, is_visible
+from ..model.visibility import BY_TOOL, HIDDEN, IS_ADMITTED, are_admitted, is_visible
 from ..schema import CURRENT, FORGOTTEN
-from ..search.recalling import find_memories
-from ..search.similar import TEXT_MAX, Similar
+from ..search.similar import TEXT_MAX, Similar, described
+from ..selecting.admission import audience_of_caller
 from ..selecting.corpus import Corpus
+from ..selecting.gate import Gate
 from ..selecting.request import Criteria, SearchRequest
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
 from ..text.secrets import without_marks
-from .changes import forgettable
+from .forgetting import forgettable
 
 SAME_MAX: Final = 10
 SHARE_MIN: Final = 0.35
 """The part of a text's terms, weighted by rarity, that another must contain. A model then judges the candidates."""
 
+_WITH_DETAIL_MAX: Final = 1_000
+"""The newest texts that are read for each number or address."""
+
 _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
+_EACH: Final = "UNWIND $ids AS id MATCH (own:Memory {id: id})"
+_SHOWN: Final = "m {node: id(m), .id, .content, .source, .trust, is_protected: coalesce(m.locked, m.held, false)}"
 _COPIES: Final = f"""\
-MATCH (:Memory {{id: $id}})<-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED} AND coalesce(m.locked, m.held) IS NULL
-RETURN DISTINCT m {{node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}}"""
-_SHARED: Final = f"""\
-MATCH (:Memory {{id: $id}})-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED}
-RETURN DISTINCT m.id, m.content, m.source, m.trust"""
+{_EACH}<-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED} AND coalesce(m.locked, m.held) IS NULL
+RETURN DISTINCT id, m {{node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}}"""
+_SHARED: Final = f"{_EACH}-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED} RETURN DISTINCT id, {_SHOWN}"
 _WITH_DETAIL: Final = f"""\
-MATCH (m:Memory) WHERE m.content =~ $pattern AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce($space, '')
-RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
+MATCH (m:Memory) WHERE m.content =~ $pattern AND {IS_ADMITTED} AND coalesce(m.space, '') = $space
+RETURN {_SHOWN} ORDER BY id(m) DESC LIMIT $limit"""
 _DISTILLED: Final = f"""\
-MATCH (:Memory {{id: $id}})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND {IS_ADMITTED}
-RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
+{_EACH}-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND {IS_ADMITTED}
+RETURN id, {_SHOWN}, m = startNode(r)"""
 _REPLACED: Final = f"""\
-MATCH (new:Memory {{id: $id}})-[:SUPERSEDES*]->(m:Memory)
-WHERE m.status IN ['ended', 'archived'] AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce(new.space, '')
-RETURN DISTINCT m {{node: id(m), .id, .content, .source, .trust, is_protected: coalesce(m.locked, m.held, false)}}"""
-_BY_NODE: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.content, m.source, m.trust"
+{_EACH}-[:SUPERSEDES*]->(m:Memory)
+WHERE m.status IN ['ended', 'archived'] AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce(own.space, '')
+RETURN DISTINCT id, {_SHOWN}"""
+_BY_NODE: Final = f"UNWIND $pairs AS pair MATCH (m:Memory) WHERE id(m) = pair[1] RETURN pair[0], {_SHOWN}"
 _UNLINK_RETURNED: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})-[r:SUPERSEDES]->(old:Memory)
 WHERE m.status = 'retracted' AND m.hidden IS NULL AND coalesce(old.ended_by, '') <> id
@@ -69,94 +78,107 @@ class Hidden(NamedTuple):
 
 def hide_all(call: Call, ids: Iterable[str], *, by_tool: bool = False) -> dict[str, Hidden]:
     """Hide memories and their copies. ``by_tool`` sets ``BY_TOOL``; such a reply has no room for what says the same."""
-    memories = {id: forgettable(call, id) for id in ids}
-    copies_of = {id: _copies(call, memory) for id, memory in memories.items()}
+    memories = forgettable(call, ids)
+    copies_of = _copies(call, memories)
     copies = {copy["id"]: copy for own in copies_of.values() for copy in own}
-    named = {*memories, *copies}
-    same: dict[str, list[Similar]] = {}
-    for id, memory in memories.items():  # search before writing, which is faster
-        is_searched = not by_tool and is_visible(call, memory["node"])
-        same[id] = _saying_the_same(call.guarded, memory, named) if is_searched else []
-        named.update(other.id for other in same[id])
+    searched = {id: memory for id, memory in memories.items() if not by_tool and is_visible(call, memory["node"])}
+    same = _saying_the_same(call.guarded, searched, {*memories, *copies})  # before writing, which is faster
     memories |= copies
     marks = {**HIDDEN, BY_TOOL: by_tool or None}
     with Edit(call) as edit:
         call.rows(_UNLINK_RETURNED, ids=list(memories))
         edit.set({memory["node"]: retraction(memory) | marks for memory in memories.values()}, keeps_version=True)
         call.rows(_FIX_ENDS, ids=list(memories))
-    return {id: Hidden(same[id], [copy["id"] for copy in own]) for id, own in copies_of.items()}
+    return {id: Hidden(same.get(id, []), [copy["id"] for copy in own]) for id, own in copies_of.items()}
 
 
-def _copies(call: Call, memory: Any) -> list[Any]:
-    """Return the unchanged shared copies that the caller may write. The others are only listed."""
-    rights = call.context.caller.spaces
-    rows: list[Any] = call.rows(_COPIES, id=memory["id"])
-    unchanged = [copy for (copy,) in rows if copy["content"] == memory["content"]]
-    return [copy for copy in unchanged if rights is None or copy["space"] in rights.write]
+def _copies(call: Call, memories: Mapping[str, Any]) -> dict[str, list[Any]]:
+    """Return each memory's unchanged shared copies that the caller may write. The others are only listed."""
+    rights, copies = call.context.caller.spaces, {id: list[Any]() for id in memories}
+    rows: list[Any] = call.rows(_COPIES, ids=list(memories))
+    for id, copy in rows:
+        if copy["content"] == memories[id]["content"] and (rights is None or copy["space"] in rights.write):
+            copies[id].append(copy)
+    return copies
 
 
-def _shared(call: Call, id: str) -> Iterator[Similar]:
-    for other, content, source, trust in call.rows(_SHARED, id=id):
-        yield Similar(other, str(content)[:TEXT_MAX], 1.0, "is its shared copy or original", source, trust)
+def replaced_by(call: Call, ids: Collection[str]) -> list[Any]:
+    """Pair each of some ids with every memory that it has replaced or absorbed, also through others."""
+    return call.rows(_REPLACED, ids=list(ids))
 
 
-def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
+def _saying_the_same(call: Call, memories: Mapping[str, Any], named: set[str]) -> dict[str, list[Similar]]:
     """Search all projects and statuses for memories that are not ``named`` yet."""
-    text = str(memory["content"])[:TEXT_MAX]
-    candidates = (
-        *_shared(call, memory["id"]),
-        *_distilled(call, memory["id"]),
-        *_linked(call, memory["id"]),
-        *_with_same_detail(call, text, memory["space"]),
-        *_with_same_words(call, text, memory["space"], 4 * SAME_MAX + len(named)),
-    )
-    same: dict[str, Similar] = {}
-    for candidate in candidates:
-        if candidate.id not in named:
-            same.setdefault(candidate.id, candidate)
-    return sorted(same.values(), key=lambda other: -other.score)[:SAME_MAX]
+    candidates, texts = defaultdict[str, list[Similar]](list), defaultdict[str, dict[str, str]](dict)
+    for id, memory in memories.items():
+        texts[memory["space"] or ""][id] = str(memory["content"])[:TEXT_MAX]
+    with_details = (_with_same_detail(call, space, own) for space, own in texts.items())
+    for id, candidate in chain(_linked(call, list(memories)) if memories else (), *with_details):
+        candidates[id].append(candidate)
+    corpora = {space: _Words(call, space, own.values()) for space, own in texts.items()}
+    found: dict[str, list[Similar]] = {}
+    for id, memory in checked(list(memories.items())):
+        space, same = memory["space"] or "", dict[str, Similar]()
+        for candidate in (*candidates[id], *corpora[space].with_most_of(texts[space][id], named)):
+            if candidate.id not in named:
+                same.setdefault(candidate.id, candidate)
+        found[id] = sorted(same.values(), key=lambda other: -other.score)[:SAME_MAX]
+        named.update(other.id for other in found[id])
+    return found
 
 
-def replaced_by(call: Call, id: str) -> list[Any]:
-    """Return the memories that one has replaced or absorbed, also through others."""
-    return [old for (old,) in call.rows(_REPLACED, id=id)]
+def _similar(memory: Any, why: str, score: float = 1.0, text: str | None = None) -> Similar:
+    text = text or str(memory["content"])
+    return Similar(memory["id"], text[:TEXT_MAX], score, why, memory["source"], memory["trust"])
 
 
-def _linked(call: Call, id: str) -> Iterator[Similar]:
-    for old in replaced_by(call, id):
-        yield Similar(old["id"], str(old["content"])[:TEXT_MAX], 1.0, "it replaced this", old["source"], old["trust"])
-    nodes = list(informed_replies(call, id))
-    for other, content, source, trust in call.rows(_BY_NODE, nodes=nodes) if nodes else ():
-        yield Similar(other, str(content)[:TEXT_MAX], SHARE_MIN, "a reply that was given it", source, trust)
+def _linked(call: Call, ids: list[str]) -> Iterator[tuple[str, Similar]]:
+    shared: list[Any] = call.rows(_SHARED, ids=ids)
+    yield from ((id, _similar(other, "is its shared copy or original")) for id, other in shared)
+    distilled: list[Any] = call.rows(_DISTILLED, ids=ids)
+    for id, other, is_fact in distilled:
+        yield id, _similar(other, "was distilled from it" if is_fact else "it was distilled from this")
+    yield from ((id, _similar(old, "it replaced this")) for id, old in replaced_by(call, ids))
+    pairs = [[id, node] for id, nodes in informed_replies(call, ids).items() for node in nodes]
+    replies: list[Any] = call.rows(_BY_NODE, pairs=pairs) if pairs else []
+    yield from ((id, _similar(reply, "a reply that was given it", SHARE_MIN)) for id, reply in replies)
 
 
-def _distilled(call: Call, id: str) -> Iterator[Similar]:
-    for other, content, source, trust, is_fact in call.rows(_DISTILLED, id=id):
-        why = "was distilled from it" if is_fact else "it was distilled from this"
-        yield Similar(other, str(content)[:TEXT_MAX], 1.0, why, source, trust)
-
-
-def _with_same_detail(call: Call, text: str, space: str | None) -> Iterator[Similar]:
-    details = details_in(text)
-    if not details:
+def _with_same_detail(call: Call, space: str, texts: Mapping[str, str]) -> Iterator[tuple[str, Similar]]:
+    having = defaultdict[str, list[str]](list)
+    for id, text in texts.items():
+        for detail in details_in(text):
+            having[detail].append(id)
+    if not having:
         return
-    for id, content, source, trust in call.rows(_WITH_DETAIL, pattern=pattern_of(details), space=space):
-        lines = [line for line in content.splitlines() if details & details_in(line)]
-        if lines:
-            yield Similar(id, lines[0][:TEXT_MAX], 1.0, "has the same number or address", source, trust)
+    rows: list[Any] = call.rows(
+        _WITH_DETAIL, pattern=pattern_of(having), space=space, limit=_WITH_DETAIL_MAX * len(having)
+    )
+    for (other,) in checked(rows):
+        for line in other["content"].splitlines():
+            for detail in sorted(having.keys() & details_in(line)):
+                yield from ((id, _similar(other, "has the same number or address", text=line)) for id in having[detail])
 
 
-def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> Iterator[Similar]:
-    """Unlike ``similar``, this finds a short text within a long one."""
-    text = without_marks(text)
-    searched = Corpus(call, space, _STATUSES)
-    analyze = searched.reader.settings.analyze
-    postings = searched.index.postings(list(dict.fromkeys(analyze(text))))
-    weights = searched.rarity(np.array([posting.documents for posting in postings]))
-    rarities = dict(zip((posting.name for posting in postings), weights, strict=True))
-    total = sum(rarities.values()) or 1
-    criteria = Criteria(spaces=searched.names, statuses=_STATUSES)
-    for other in find_memories(call, SearchRequest(question=text, criteria=criteria, limit=limit)):
-        share = float(sum(rarities.get(term, 0) for term in set(analyze(without_marks(other.content)))) / total)
-        if share >= SHARE_MIN:
-            yield Similar(other.id, other.content, round(share, 3), other.why, other.source, other.trust)
+class _Words:
+    """Finds the passages that have most of a text. Unlike ``similar``, it finds a short text in a long one."""
+
+    def __init__(self, call: Call, space: str, texts: Iterable[str]) -> None:
+        """The terms of the ``texts`` are looked up together."""
+        self._corpus = corpus = Corpus(call, space, _STATUSES)
+        self._terms = {text: set(corpus.reader.settings.analyze(without_marks(text))) for text in checked(list(texts))}
+        self._lists = TermLists(corpus, self._terms.values())
+        request = SearchRequest(question="", criteria=Criteria(spaces=corpus.names), limit=SAME_MAX)
+        self._gate = Gate(call, audience_of_caller(call, request))
+
+    def with_most_of(self, text: str, named: Container[str]) -> list[Similar]:
+        corpus, overlap = self._corpus, self._lists.overlap(self._terms[text])
+        rows, shares = overlap.reaching(SHARE_MIN)
+        slots = corpus.version.slots.take(rows).astype(np.int64)
+        places = np.flatnonzero([id not in named for id in corpus.property(rows, "id").values()])
+        if not len(places):
+            return []
+        places = places.compress(are_admitted(corpus.view, slots.take(places)) & self._gate.admits(slots.take(places)))
+        places = places.take(np.argsort(-shares.take(places), kind="stable"))
+        ranked = zip(rows.take(places).tolist(), shares.take(places).tolist(), strict=True)
+        return described(corpus, checked(list(ranked)), overlap.weights, SAME_MAX)

@@ -1,4 +1,4 @@
-"""Count the messages that repeat a claim which is taken back, and withhold those of a hidden memory.
+"""Withhold the messages that repeat a hidden memory, and give them back with it.
 
 ``model.changing`` notes each withdrawal on the call, and ``layer`` has them followed when the operation ends.
 The messages that it has stored are then compared with what was hidden before.
@@ -7,7 +7,7 @@ The messages that it has stored are then compared with what was hidden before.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -21,89 +21,88 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..correcting.corrector import slot_of
-from ..correcting.repeats import hidden_in, informed_replies, repeating, repetitions
+from ..correcting.repeats import informed_replies, repetitions
+from ..correcting.screening import hidden_in
 from ..model.access import Restriction
 from ..model.changing import Edit
 from ..model.conversation import STORED
-from ..model.restrictions import are_spoken, with_heirs
+from ..model.restrictions import BASED_ON, are_spoken, with_heirs
 from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
 from .hidden_paragraphs import copies_of
 from .hiding import replaced_by
 
-_EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
+_EACH: Final = """\
+UNWIND $pairs AS pair MATCH (memory:Memory {id: pair[0]}) MATCH (m:Memory) WHERE id(m) = pair[1]"""
 _LINK: Final = f"(m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->(memory)"
 _UNLINKED: Final = f"""\
 {_EACH} AND NOT EXISTS {{ {_LINK} }}
-RETURN node, m.id, coalesce(m.locked, m.held, false), m.excluded IS NOT NULL AND NOT coalesce(m.pinned, false)"""
+RETURN pair[0], pair[1], m.id, coalesce(m.locked, m.held, false),
+  m.excluded IS NOT NULL AND NOT coalesce(m.pinned, false)"""
 _MARKED: Final = f"""\
-MATCH (m:Memory)-[:{REPEATS}|{STATED}|{STORED}]->(:Memory {{id: $id}})
-WHERE m.status = 'active' OR EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }} RETURN id(m)"""
+UNWIND $ids AS id MATCH (m:Memory)-[:{REPEATS}|{STATED}|{STORED}]->(:Memory {{id: id}})
+WHERE m.status = 'active' OR EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }} RETURN id, id(m)"""
 """A turn may be withheld with several memories, and returns with the last of them."""
 _CORRECTIONS: Final = """\
-MATCH (:Memory {id: $id})<-[:BASED_ON]-(m:Memory {status: 'active'}) WHERE $id IN m.corrects RETURN id(m)"""
-_UNMARK: Final = f"MATCH (m:Memory {{id: $id}})-[link:{REPEATS}|{STATED}]->() WHERE m.hidden IS NULL DELETE link"
+UNWIND $ids AS id MATCH (:Memory {id: id})<-[:BASED_ON]-(m:Memory {status: 'active'}) WHERE id IN m.corrects
+RETURN id, id(m)"""
+_UNMARK: Final = f"""\
+UNWIND $ids AS id MATCH (m:Memory {{id: id}})-[link:{REPEATS}|{STATED}]->() WHERE m.hidden IS NULL DELETE link"""
 _RELEASE: Final = f"""\
-MATCH (m:Memory)-[link:{REPEATS}]->(memory:Memory {{id: $id}}) WHERE link.after <> '{How.CORRECTED}'
+UNWIND $ids AS id MATCH (m:Memory)-[link:{REPEATS}]->(memory:Memory {{id: id}}) WHERE link.after <> '{How.CORRECTED}'
 WITH m, link, link.after = '{How.HIDDEN}' AND NOT EXISTS {{ (memory)-[:SUPERSEDES*]->(m) }} AS was_hidden DELETE link
 WITH m, was_hidden WHERE was_hidden AND m.hidden AND NOT EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }}
 RETURN id(m)"""
-_NOT_CURRENT: Final = "Messages that repeat what it said ({:,}) are no longer given as current."
 _STILL_GIVEN: Final = "Messages that repeat it and are locked or on hold ({:,}) are still given."
 
 
 class Followed(Struct):
-    """The messages that repeat what one memory said."""
+    """What is withheld with one hidden memory. The ids are those that the caller may know of."""
 
-    repeating: set[int] = set()
-    """The nodes of those that are given with the change from now on."""
+    nodes: list[int] = []
+    """Those of all its messages."""
     hidden: list[str] = []
-    """The ids of those that are withheld with it."""
+    """The ids of its messages."""
     replaced: list[str] = []
-    """The ids of the memories that it had replaced, which are withheld too."""
+    """The ids of the memories that it had replaced."""
     derived: list[str] = []
     """The ids of the summaries, distilled facts and rules that inherit the withholding."""
     protected: int = 0
-    """The number of those that stay as they are, because they are locked or on hold."""
+    """The number of the messages that stay as they are, because they are locked or on hold."""
 
 
 def follow_withdrawals(call: Call, results: Sequence[Any], note_on: Callable[[list[str]], str | None]) -> None:
-    """Find the repetitions of what a call has taken back, and say so in those of its results that name the memory.
+    """Withhold or release the repetitions of what a call has hidden or revived, and say so in its results.
 
-    ``note_on`` says where else such texts are.
+    ``note_on`` says where else the texts are that it has taken back.
     """
-    followed = defaultdict[str, Followed](Followed)
     results = [result for result in results if hasattr(result, "repeats")]
-    named_ids = {getattr(result, "id", None) for result in results}
-    for id, how, text, new_text in list(call.withdrawals):  # hiding a message is one too, but needs no search
-        if how is How.CORRECTED:  # a message that was put right itself no longer repeats anything
-            call.rows(_UNMARK, id=id)
-        if how is How.REVIVED:
-            _release(call, id)
-        elif how is How.HIDDEN:
-            messages = _hide(call, id, followed[id])
-            if id in named_ids:
-                followed[id].derived = _derived(call, id, messages)
-        elif results:
-            followed[id].repeating.update(
-                node for node in repeating(call, id, text, new_text) if is_visible(call, node)
-            )
+    hidden = _withdrawn(call, How.HIDDEN)  # hiding a message is a withdrawal too, but needs no search
+    if corrected := _withdrawn(call, How.CORRECTED):  # a message that was put right no longer repeats anything
+        call.rows(_UNMARK, ids=corrected)
+    release_revived(call)
+    followed = _hide(call, hidden)
+    if BASED_ON in call.context.view.relationship_types():
+        for id in checked(list(followed.keys() & {getattr(result, "id", None) for result in results})):
+            followed[id].derived = _derived(call, id, followed[id].nodes)
     withheld = {id for one in followed.values() for id in (*one.hidden, *one.replaced, *one.derived)}
     texts = {gone.id: gone.text for gone in reversed(call.withdrawals) if gone.how is not How.REVIVED}
-    for result in results:
+    for result in checked(results):
         named = [getattr(result, "id", None), *getattr(result, "ids", ()), *getattr(result, "ended", ())]
         own = [followed[id] for id in dict.fromkeys(named) if id in followed]
-        result.repeats = len({id for messages in own for id in (*messages.repeating, *messages.hidden)}) or None
+        result.repeats = len({id for messages in own for id in messages.hidden}) or None
         if getattr(result, "status", None) == "hidden":
-            _report_withheld(result, followed[result.id])
-        elif result.repeats:
-            result.note = joined_notes(result.note, _NOT_CURRENT.format(result.repeats))
+            _report_withheld(result, followed.get(result.id) or Followed())
         if protected := sum(messages.protected for messages in own):
             result.note = joined_notes(result.note, _STILL_GIVEN.format(protected))
         result.note = joined_notes(result.note, note_on([texts[id] for id in named if id in texts]))
         if hasattr(result, "same"):
             result.same = [other for other in result.same if other.id not in withheld]
+
+
+def _withdrawn(call: Call, how: How) -> list[str]:
+    return list(dict.fromkeys(gone.id for gone in call.withdrawals if gone.how is how))
 
 
 def _report_withheld(result: Any, followed: Followed) -> None:
@@ -140,55 +139,84 @@ def withhold_repeats(call: Call, nodes: Sequence[int]) -> set[int]:
     for slot, space in zip(slots.tolist(), view.property(Element.NODE, slots, "space").values(), strict=True):
         by_space[str(space or "")].append(slot)
     for space, own in by_space.items():
-        for id in checked(hidden_in(call, space, own)):
-            withheld.update(_hide(call, id, Followed(), np.array(own, np.int64)))
+        among = np.array(own, np.int64)
+        for followed in _hide(call, hidden_in(call, space, among), among).values():
+            withheld.update(followed.nodes)
     return withheld
 
 
 def release_revived(call: Call) -> None:
-    """Give back the messages of the memories that an undo has revived. It reverts only those hidden at the time."""
-    for withdrawal in list(call.withdrawals):
-        if withdrawal.how is How.REVIVED:
-            _release(call, withdrawal.id)
-
-
-def _hide(call: Call, id: str, followed: Followed, among: IntArray | None = None) -> list[int]:
-    """Withhold what a memory replaced, and the messages that stored or repeat either. They return with it.
-
-    ``among`` restricts this to the messages with these slots. Return the nodes of the messages.
-    """
-    replaced = {old["node"]: old["id"] for old in replaced_by(call, id) if not old["is_protected"]}
-    nodes: set[Any] = set()
-    for version in (id, *replaced.values()):
-        nodes.update(repetitions(call, version, to_hide=True, among=among))
-        nodes.update(node for node, is_sure in informed_replies(call, version).items() if is_sure)
-        nodes.update(node for (node,) in call.rows(_MARKED, id=version) + call.rows(_CORRECTIONS, id=version))
-    if among is None:
-        nodes.update(copies_of(call, id))
-    else:
-        nodes.intersection_update(call.context.view.ids(Element.NODE, among).tolist())
-    if among is None and replaced:  # the link alone keeps them from models, so they keep their status and their periods
-        call.rows(f"{_EACH} MERGE {_LINK}", id=id, nodes=list(replaced))
-        followed.replaced += (old for node, old in replaced.items() if is_visible(call, node))
-    rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=sorted(nodes)) if nodes else []
-    new = {node: message for node, message, is_protected, _ in rows if not is_protected}
-    # Counting a message that the caller may not read would tell what it says.
-    followed.hidden += (message for node, message in new.items() if is_visible(call, node))
-    followed.protected += sum(is_visible(call, node) for node, _, is_protected, _ in rows if is_protected)
-    if new:
-        call.rows(f"{_EACH} CREATE {_LINK}", id=id, nodes=list(new))
-        # The link suffices for an excluded message. A new status would make what rests on it stale, and so would
-        # tell a model that it has guessed the message's words.
-        given = [node for node, _, _, is_excluded in rows if node in new and not is_excluded]
-        with Edit(call) as edit:
-            edit.set({node: {"status": "retracted", **HIDDEN} for node in given}, keeps_version=True)
-    return list(new)
-
-
-def _release(call: Call, id: str) -> None:
-    """Take off the marks of a memory that holds again. Those of its corrections stay."""
-    hidden: list[Any] = call.rows(_RELEASE, id=id)
+    """Take off the marks of the memories that hold again, and give back their messages. Those of corrections stay."""
+    if not (ids := _withdrawn(call, How.REVIVED)):
+        return
+    hidden: list[Any] = call.rows(_RELEASE, ids=ids)
     with Edit(call) as edit:
         shown = {node: {"status": "active", **ADMITTED} for (node,) in hidden}
         edit.set(shown, overrides_lock=True, keeps_version=True)
     withhold_repeats(call, list(shown))  # they may repeat another hidden memory too
+
+
+def _hide(call: Call, ids: Sequence[str], among: IntArray | None = None) -> dict[str, Followed]:
+    """Withhold what some memories replaced, and the messages that stored or repeat either. They return with them.
+
+    ``among`` restricts this to the messages with these slots.
+    """
+    if not ids:
+        return {}
+    followed = {id: Followed() for id in ids}
+    replaced = [(id, old) for id, old in replaced_by(call, ids) if not old["is_protected"]]
+    versions = [*((id, id) for id in ids), *((id, old["id"]) for id, old in replaced)]
+    marked, found = _messages(call, versions, among)
+    if among is None and replaced:  # the link alone keeps them from models, so they keep their status and their periods
+        call.rows(f"{_EACH} MERGE {_LINK}", pairs=[[id, old["node"]] for id, old in replaced])
+        for id, old in replaced:
+            followed[id].replaced += [old["id"]] if is_visible(call, old["node"]) else ()
+    pairs = [[id, node] for id in ids for node in sorted(marked[id] | found[id])]
+    rows: list[Any] = call.rows(_UNLINKED, pairs=pairs) if pairs else []
+    given: dict[int, None] = {}
+    for id, node, message, is_protected, is_excluded in checked(rows):
+        if node in given and node not in marked[id]:  # it went with an earlier one of the memories
+            continue
+        is_known = is_visible(call, node)  # counting a message that the caller may not read would tell what it says
+        if is_protected:
+            followed[id].protected += is_known
+            continue
+        followed[id].nodes.append(node)
+        followed[id].hidden += [message] if is_known else ()
+        # The link suffices for an excluded message. A new status would make what rests on it stale, and so would
+        # tell a model that it has guessed the message's words.
+        if not is_excluded:
+            given[node] = None
+    if pairs := [[id, node] for id, one in followed.items() for node in one.nodes]:
+        call.rows(f"{_EACH} CREATE {_LINK}", pairs=pairs)
+        with Edit(call) as edit:
+            edit.set({node: {"status": "retracted", **HIDDEN} for node in given}, keeps_version=True)
+    return followed
+
+
+def _messages(
+    call: Call, versions: Collection[tuple[str, str]], among: IntArray | None
+) -> tuple[dict[str, set[int]], dict[str, set[int]]]:
+    """Return the nodes of the messages that are linked to each hidden memory, and of those that a search finds.
+
+    ``versions`` pairs each id with itself, and with those of the memories that it had replaced.
+    """
+    ids = list(dict.fromkeys(version for _, version in versions))
+    repeating, replies = repetitions(call, ids, to_hide=True, among=among), informed_replies(call, ids)
+    linked = defaultdict[str, set[int]](set)
+    for statement, nodes in ((_MARKED, linked), (_CORRECTIONS, repeating)):
+        rows: list[Any] = call.rows(statement, ids=ids)
+        for id, node in rows:
+            nodes.setdefault(id, set()).add(node)
+    marked, found = defaultdict[str, set[int]](set), defaultdict[str, set[int]](set)
+    for id, version in versions:
+        marked[id] |= linked[version]
+        found[id].update(repeating.get(version, ()), (node for node, is_sure in replies[version].items() if is_sure))
+    if among is None:
+        for id, copies in copies_of(call, list(found)).items():
+            found[id] |= copies
+    else:
+        allowed = call.context.view.ids(Element.NODE, among).tolist()
+        for nodes in (*marked.values(), *found.values()):
+            nodes.intersection_update(allowed)
+    return marked, found

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
@@ -19,8 +20,8 @@ from ..schema import CURRENT, MemoryType
 from ..storing.keys import key_after_edit, named_times
 
 _MEMORY: Final = """\
-MATCH (m:Memory {id: $id})
-RETURN id(m), m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
+UNWIND $ids AS id MATCH (m:Memory {id: id})
+RETURN id, id(m), m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
 _VERSIONS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id, m {.version}"
 
 
@@ -41,11 +42,11 @@ def check_versions(call: Call, ids: Iterable[str], expected: list[int] | None) -
 class StoredMemory:
     """A memory as it was when it was read. A model cannot read one that the guard keeps from it."""
 
-    def __init__(self, call: Call, id: str) -> None:
-        rows: list[Any] = call.rows(_MEMORY, id=id)
-        if not rows:
+    def __init__(self, call: Call, id: str, row: Sequence[Any] | None = None) -> None:
+        """``row`` is for ``all``, which has read it already."""
+        if not (row := row or next(iter(call.rows(_MEMORY, ids=[id])), None)):
             raise no_memory(call, id)
-        node, values, labels, about, concepts = rows[0]
+        _, node, values, labels, about, concepts = row
         check_visible(call, id, node)
         self._call = call
         self.id = id
@@ -56,6 +57,13 @@ class StoredMemory:
         self.version = version_of(values)
         self.status = status_of(call, node)
         """The status that all operations show."""
+
+    @staticmethod
+    def all(call: Call, ids: Iterable[str]) -> list[StoredMemory]:
+        """Read memories with one statement."""
+        wanted = list(ids)
+        rows = {row[0]: row for row in reversed(call.rows(_MEMORY, ids=wanted))}
+        return [StoredMemory(call, id, rows.get(id)) for id in checked(wanted)]
 
     @property
     def type(self) -> str | None:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cache, cached_property, partial
 from math import inf
 from typing import Any, Final, TypeAlias, cast
 
@@ -51,6 +51,7 @@ _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,
   EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, m.locked, m.reviewed"""
 _ALL: Final = f"{_TOPIC}\n{_SHOWN}"
+_OF_EACH: Final = f"UNWIND $topics AS topic {_ALL.replace('$', 'topic.')}, topic.place"
 _SOME: Final = f"{_TOPIC}\nWITH m LIMIT {FEW + 1}\n{_SHOWN}"
 _AROUND: Final = f"""\
 {_TOPIC}
@@ -192,11 +193,15 @@ def stored_facts(call: Call, names: Names, topic: Topic, predicate: Predicate) -
 
 
 def _read(call: Call, known: Names, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
-    subject, name, space, project = topic
-    more |= {"space": space or "", "project": project or ""}
-    names, declared = list(spellings(name)), bool(predicate.declared)
-    rows = call.rows(statement, **known.subjects(subject), predicates=names, declared=declared, **more)
+    rows = call.rows(statement, **_parameters(known, topic, predicate), **more)
     return sorted((Fact(*row) for row in rows), key=lambda fact: fact.id)
+
+
+def _parameters(known: Names, topic: Topic, predicate: Predicate) -> dict[str, Any]:
+    """Return those of ``_TOPIC``."""
+    subject, name, space, project = topic
+    place = {"space": space or "", "project": project or ""}
+    return known.subjects(subject) | place | {"predicates": list(spellings(name)), "declared": bool(predicate.declared)}
 
 
 def topics_of(call: Call, predicate: str) -> list[Topic]:
@@ -219,19 +224,24 @@ def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
         call.rows(_HOLD, rows=[{"id": id, **now} for id, now in changed.items()])
 
 
-def settle_again(call: Call, topics: Iterable[Topic]) -> list[str]:
-    """Recompute and write the validity of these topics' facts. Return the ids of those no longer ended."""
-    restored: list[str] = []
-    changed, names = list[Fact](), names_by_space(call)
-    for topic in dict.fromkeys(_by_speaker(call, topics)):
-        predicate = Predicate.read(call, topic[1])
-        if predicate.is_functional or predicate.declared:
-            facts = _read(call, names(topic[2]), _ALL, topic, predicate)
-            ended = {fact.id for fact in facts if fact.status == "ended"}
-            changed += settle(facts, call.context.now_ns) if predicate.is_functional else _release(facts)
-            restored += [fact.id for fact in facts if fact.id in ended and fact.status != "ended"]
+def settle_again(call: Call, topics: Iterable[Topic]) -> dict[str, Topic]:
+    """Recompute and write the validity of these topics' facts. Return the topic of each that is no longer ended."""
+    names, predicate = names_by_space(call), cache(partial(Predicate.read, call))
+    given = {one: topic for topic in dict.fromkeys(topics) for one in _by_speaker(call, [topic])}
+    decided = [topic for topic in given if predicate(topic[1]).is_functional or predicate(topic[1]).declared]
+    asked = [_parameters(names(topic[2]), topic, predicate(topic[1])) | {"place": n} for n, topic in enumerate(decided)]
+    stored: list[list[Fact]] = [[] for _ in decided]
+    rows: list[Any] = call.rows(_OF_EACH, topics=asked) if asked else []
+    for *row, place in checked(rows):
+        stored[place].append(Fact(*row))
+    restored, changed = dict[str, Topic](), list[Fact]()
+    for topic, facts in zip(checked(decided), stored, strict=True):
+        facts.sort(key=lambda fact: fact.id)
+        ended = {fact.id for fact in facts if fact.status == "ended"}
+        changed += settle(facts, call.context.now_ns) if predicate(topic[1]).is_functional else _release(facts)
+        restored |= {fact.id: given[topic] for fact in facts if fact.id in ended and fact.status != "ended"}
     hold(call, {fact.id: fact.holds for fact in changed})
-    return list(dict.fromkeys(restored))
+    return restored
 
 
 def _by_speaker(call: Call, topics: Iterable[Topic]) -> Iterator[Topic]:

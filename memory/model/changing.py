@@ -76,7 +76,7 @@ class Edit:
 
     def __exit__(self, kind: type[BaseException] | None, error: object, traceback: TracebackType | None) -> None:
         if kind is None:
-            self.restored = self.settle(list(self._topics))
+            self.restored = list(self.settle(list(self._topics)))
 
     def check(self, nodes: Iterable[int], *, overrides_lock: bool = False, ends: bool = False) -> None:
         """Raise ``ArgumentError`` if one of the memories is locked or, if the change ``ends`` them, on hold."""
@@ -125,8 +125,8 @@ class Edit:
         self._trusts.update(trusts)
         self._topics |= dict.fromkeys(topic for topic in topics if topic is not None)
 
-    def settle(self, topics: list[Topic]) -> list[str]:
-        """Derive what was noted, except for other topics. Return the ids of the facts that are no longer ended."""
+    def settle(self, topics: list[Topic]) -> dict[str, Topic]:
+        """Derive what was noted, except for other topics. Return the topic of each fact that is no longer ended."""
         call = self._call
         if self._unlocked:  # a locked memory has kept its validity, whatever its links
             Affected(call, self._unlocked).settle(keeps_ends=True)
@@ -140,7 +140,7 @@ class Edit:
             noted.clear()
         for topic in topics:
             self._topics.pop(topic, None)
-        return settle_again(call, topics) if topics else []
+        return settle_again(call, topics) if topics else {}
 
     def _read(self, nodes: Iterable[int]) -> dict[int, Any]:
         wanted = list(nodes)

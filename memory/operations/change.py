@@ -10,8 +10,9 @@ from memoradb.core.errors import ArgumentError
 
 from ..activity.question_log import TURN_US, Period
 from ..call import Call
-from ..editing.changes import correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
+from ..editing.changes import correct, credit, needs_approval, rejected_claims, replace, restated
 from ..editing.foreign import check_voice, promotes_foreign
+from ..editing.forgetting import forget_all
 from ..editing.stored_memory import StoredMemory, check_versions
 from ..graph.metadata import members_of
 from ..inputs import Moment
@@ -77,7 +78,7 @@ class Updated(Written):
     status: Annotated[str, "corrected, created (a replacement), conflict (of facts) or pending (approval)."]
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
-    note: Annotated[str | None, "About its status, its repetitions, `metadata` or `cues`."] = None
+    note: Annotated[str | None, "About its status, `metadata` or `cues`."] = None
     masked: Masked = None
     repeats: Repeats = None
 

@@ -7,7 +7,8 @@ from typing import Annotated
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..editing.changes import merge_into, revive_one, set_flag
+from ..editing.changes import merge_into, set_flag
+from ..editing.reviving import revive_all
 from ..editing.splitting import split_off, wordings_of
 from ..editing.stored_memory import StoredMemory, check_versions
 from ..operation import Written, operation
@@ -90,7 +91,7 @@ def read_current(
     call: Call, ids: list[str], expected: list[int] | None, *, pending: bool = False
 ) -> list[StoredMemory]:
     """Read memories, or raise ``ArgumentError`` unless all are current or ``pending``, at the ``expected`` versions."""
-    memories = [StoredMemory(call, id) for id in ids]
+    memories = StoredMemory.all(call, ids)
     for memory in memories:
         if not memory.is_current_or_lapsed and not (pending and memory.values["status"] == "pending"):
             raise ArgumentError(
@@ -141,4 +142,4 @@ def lock(
 def revive(call: Call, ids: Ids, *, expected: Expected = None, reason: Reason = None) -> Marked:
     """Bring removed, expired or superseded memories back into use."""
     check_versions(call, ids, expected)
-    return Marked([id for id in ids if revive_one(call, StoredMemory(call, id))])
+    return Marked(revive_all(call, ids))

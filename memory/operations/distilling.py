@@ -12,7 +12,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..distilling.settings import ASKED, MODEL, Imposition, Settings, Task, Usage, settings_of
-from ..editing.changes import forget_all
+from ..editing.forgetting import forget_all
 from ..inputs import Moment
 from ..local_time import local
 from ..operation import Limit, Range, Written, operation

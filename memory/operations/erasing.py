@@ -344,7 +344,7 @@ def _take_repetitions(call: Call, choice: Choice, selected: set[int]) -> None:
     found: set[int] = set()
     for node in choice.going:
         if node.id in selected and node.last("message") is None:  # a message takes its reply, and no other turn
-            found.update(repetitions(call, node.last("id")))
+            found.update(*repetitions(call, [node.last("id")]).values())
     if found:
         messages = choice.past.in_order(found & choice.past.ids("Memory"))
         choice.take([node for node in messages if not node.is_protected], REPEATS_IT)

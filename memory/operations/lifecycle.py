@@ -43,7 +43,7 @@ def expire(
     if (at is not None) + (days is not None) + never > 1:
         raise ArgumentError("`memory.expire` takes only one of `at`, `days` and `never`.")
     end: Any = None if never else at or at_instant(call.context.now_ns + round((days or 0) * DAY_NS), 0)
-    memories = [StoredMemory(call, id) for id in dict.fromkeys(ids)]
+    memories = StoredMemory.all(call, dict.fromkeys(ids))
     Edit(call).check((memory.node for memory in memories), ends=True)
     for memory in memories:
         is_replaced = not memory.expiry and has_passed(memory.values.get("valid_to"), call.context.now_ns)
@@ -69,7 +69,7 @@ def hold(
     """
     check_versions(call, ids, expected)
     changes: list[tuple[StoredMemory, dict[str, Any]]] = []
-    for memory in (StoredMemory(call, id) for id in dict.fromkeys(ids)):
+    for memory in StoredMemory.all(call, dict.fromkeys(ids)):
         if bool(memory.values.get("held")) == held:
             continue
         values: dict[str, Any] = {"held": held or None, "held_expiry": None}

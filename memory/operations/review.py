@@ -21,7 +21,8 @@ from memoradb.core.temporal import at_instant
 from memoradb.core.values import Element
 
 from ..call import Call
-from ..editing.changes import admit, forget_one, supersede
+from ..editing.forgetting import forget_all
+from ..editing.reviving import admit, supersede
 from ..editing.stored_memory import StoredMemory
 from ..fields import Choice
 from ..graph.facts import KEY_PREFIX, believed, contradict
@@ -337,7 +338,7 @@ class Decided(Written):
 
     ids: Annotated[list[str], "The given ids."]
     masked: Masked = None
-    note: Annotated[str | None, "What became of the messages that repeat what was taken back."] = None
+    note: Annotated[str | None, "What else the decision has led to."] = None
     repeats: Repeats = None
 
 
@@ -372,13 +373,12 @@ def decide(
         if verdict == "merge":
             merge.function(call, list(ids))
         elif verdict == "supersede":
-            supersede(call, ids[0], ids[1:])
+            supersede(call, {ids[0]: ids[1:]})
             edit.unsettle(successions=ids)  # the successor may begin later
         else:
-            for stored in memories[len(kept) :]:
-                forget_one(call, stored.id, "archived" if verdict == "archive" else "retracted")
+            forget_all(call, ids[len(kept) :], "archived" if verdict == "archive" else "retracted")
         for stored in sorted(kept, key=lambda stored: stored.id):
-            admit(call, edit, stored)
+            admit(call, edit, [stored])
             if verdict == "keep" or not _rivals(call, stored.id):  # else two winners would count as both true
                 edit.set({stored.node: _kept(call, stored.id)}, overrides_lock=True, keeps_version=True)
         if verdict == "keep" and len(ids) == 2:

@@ -12,7 +12,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..editing.changes import forget_all
+from ..editing.forgetting import forget_all
 from ..graph.spaces import is_limited, written
 from ..local_time import bound
 from ..model.changing import Edit

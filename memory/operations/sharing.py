@@ -32,7 +32,7 @@ def share(
 
     A copy has the origin `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
     """
-    originals = [StoredMemory(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
+    originals = StoredMemory.all(call, dict.fromkeys([ids] if isinstance(ids, str) else ids))
     copies = store_items(call, [_copy(call, memory, space) for memory in originals], with_similar=False)
     pairs = [[copy.id, memory.id] for copy, memory in zip(copies, originals, strict=True) if copy.status != "rejected"]
     call.rows(_LINK, pairs=pairs)

@@ -9,7 +9,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Element
 
 from ..call import Call
-from ..editing.changes import forget_one
+from ..editing.forgetting import forget_all
 from ..graph.names import named_nodes
 from ..graph.spaces import written
 from ..inputs import Item
@@ -83,7 +83,7 @@ def summarise(
         if is_same and is_in_use and not is_stale(call, slots_of(call, [id]).item(0)):
             return Summarised(id, "pending" if status == "pending" else "unchanged", str(text), sources)
         if status == "pending":
-            forget_one(call, id, "archived")
+            forget_all(call, [id], "archived")
         else:
             earlier.append(id)
     item = Item(content=content, type="summary", source="computed", trust=5, key=key, space=space, at=last["at"])

@@ -263,4 +263,4 @@ SINGLE_MEMORIES: Final = Pipeline(
     after_ranking=(_EQUAL_TEXTS_OF_HALF, _SMALL_TALK, _LATER_STATEMENTS, _CHANGES_ASKED_FOR, _LIMIT),
     after_listing=(_CHANGES_IN_PERIOD, _LIMIT),
 )
-"""Memories without their turns, for code that examines each one, such as the search for copies of a hidden memory."""
+"""Memories without their turns, for code that examines each one."""

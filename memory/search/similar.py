@@ -7,7 +7,7 @@ whether there is one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING, Annotated, Final
@@ -120,21 +120,23 @@ def similar_to_each(
                 are_given = within.admits(reader, np.array([row for row, _ in passages]))
                 passages = list(compress(passages, are_given))
             by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
-            found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])
+            current = (
+                hit for hit in checked(passages) if status_at(call, within.version.slots.item(hit[0])) in CURRENT
+            )
+            found.append(described(within, current, dict(by_term), limit))
     return found
 
 
-def _shown(
-    call: Call, within: Corpus, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
+def described(
+    within: Corpus, passages: Iterable[tuple[int, float]], weights: dict[str, float], limit: int
 ) -> list[Similar]:
-    """Describe the first ``limit`` memories among ranked passages."""
-    item = call.context.view.item
+    """Describe the first ``limit`` memories among ranked passages, given the weights of the terms that were sought."""
+    item = within.view.item
     found: dict[int, Similar] = {}
-    for row, likeness in checked(passages):
-        slot = within.version.slots.item(row)
-        if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
-            if status_at(call, slot) not in CURRENT:
-                continue
+    for row, likeness in passages:
+        if len(found) == limit:
+            break
+        if (slot := within.version.slots.item(row)) not in found and (passage := within.passage(row)) is not None:
             why = _why(within, passage.text, weights) if weights else ""
             origin = as_fields_of(Similar, {key: item(Element.NODE, slot, key) for key in ("source", "trust")})
             found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, **origin)

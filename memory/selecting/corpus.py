@@ -80,9 +80,16 @@ class Corpus:
     """
 
     def __init__(
-        self, call: Call, name: str | list[str] | None, statuses: Collection[str], *, noted: bool = True
+        self,
+        call: Call,
+        name: str | list[str] | None,
+        statuses: Collection[str],
+        *,
+        noted: bool = True,
+        view: GraphView | None = None,
     ) -> None:
-        view = call.context.view
+        """``view`` is the state to read, if it is not the call's."""
+        view = view or call.context.view
         self.view: GraphView = view if noted and isinstance(view, Recorder) else _unwrapped(view)
         self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
         self.call, self.caches = call, call.state.cache(Arrays)

@@ -118,7 +118,7 @@ def _restated(call: Call, new: Sequence[_Memory], despite: Collection[str]) -> d
 
     Messages are stored and withheld instead, so that they return with that memory.
     """
-    from ..correcting.repeats import restated_hidden  # loads NumPy
+    from ..correcting.screening import restated_hidden  # loads NumPy
 
     by_space = defaultdict[str, list[str]](list)
     for item in checked(new):

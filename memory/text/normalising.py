@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from memoradb.core.lazy_patterns import lazy_pattern
@@ -197,3 +197,8 @@ def _is_cased(token: str, before: str) -> bool:
     if "://" in token:
         return True
     return token[1:] != token[1:].lower() and token != token.upper() and any(map(str.isdigit, token))
+
+
+def pattern_with_any(parts: Iterable[str]) -> str:
+    """Return a pattern for ``=~`` that matches the texts which contain one of some strings."""
+    return f"(?s).*(?:{'|'.join(map(re.escape, sorted(parts)))}).*"

@@ -32,7 +32,8 @@ class Homes(Struct, frozen=True):
         """Yield the outermost folders from which files are imported."""
         folders = [home for home, own in self.declared if own.personal or own.rules or own.projects]
         folders += (kept.folder for kept in self.imported())
-        return (folder for folder in dict.fromkeys(folders) if not any(other in folder.parents for other in folders))
+        known = dict.fromkeys(folders)
+        return (folder for folder in known if known.keys().isdisjoint(folder.parents))
 
     def imported(self) -> list[Kept]:
         """Return those of ``kept`` that an import reads."""

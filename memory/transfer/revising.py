@@ -14,7 +14,8 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..editing.changes import correct, forget_one
+from ..editing.changes import correct
+from ..editing.forgetting import forget_all
 from ..editing.hiding import hide_all
 from ..editing.stored_memory import StoredMemory
 from ..graph.erased import Erased, by_id
@@ -62,7 +63,7 @@ def revise(call: Call, exported: Mapping[str, Node]) -> dict[str, str]:
             if theirs.get("hidden"):
                 hide_all(call, [id])
             else:
-                forget_one(call, id, "retracted")
+                forget_all(call, [id], "retracted")
             _take_age(call, id, theirs, {})
             outcomes[id] = "retracted"
     return outcomes

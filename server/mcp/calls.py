@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
@@ -17,9 +18,10 @@ from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.fields import read
 from memoradb.memory.graph.projects import PRESENT_NAMES
 from memoradb.memory.memory import OPERATIONS
-from memoradb.memory.operation import Operation
+from memoradb.memory.operation import Operation, joined_notes
 from memoradb.memory.operations.recall import recall
 from memoradb.memory.operations.remind import REMINDER_MS, remind
+from memoradb.memory.operations.repeats import is_worth_counting, repeats
 from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
@@ -46,6 +48,8 @@ _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
 _MORE: Final = NotificationKind.MORE_RESULTS.value.code
 _FITTING_LIMIT: Final = "fitting_limit"
 """The only key of what stands for a reply whose results are too long: how many of them fit."""
+_TO_COUNT: Final = "to_count"
+"""The key of the number of a change whose repetitions are still to be counted."""
 
 
 class Work(NamedTuple):
@@ -92,9 +96,22 @@ async def call(
         work = _operation(tool, {**arguments, "limit": limit}, place, conversation)
         reply = await perform(session, work, tool.writes, origin, is_retry)
         reply.setdefault("next_skip", integer(arguments, SKIP) + limit)
+    if number := reply.pop(_TO_COUNT, None):
+        await _add_repeats(session, tool, reply, number)
     if tool.operation == "store":  # a project is followed only once it has memories
         await follow(session, place, "stored")
     return reply
+
+
+async def _add_repeats(session: Session, tool: Tool, reply: dict[str, Any], number: int) -> None:
+    """Tell how many messages repeat what a change has taken back. It is committed, so a failure only omits that."""
+    operation = OPERATIONS[tool.operation]
+    request = Request(repeats.statement, {"number": number}, read_only=True)
+    with suppress(MemoraDBError):
+        count, note = await session.run(request, lambda result: next(iter(result.rows())))
+        for row in (reply[operation.rows] if operation.is_list else [reply]) if count else ():
+            row["note"] = joined_notes(note, row.get("note"))
+            row |= {"repeats": count} if tool.output_schema else {}
 
 
 def _may_name_default_space(session: Session, tool: Tool) -> bool:
@@ -204,6 +221,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
             short, cut = shortened(answer, "")
             if is_brief and given.get("everywhere") is False and not place.projects:
                 short["note"] = "This folder is no project, so it holds everywhere. Name the folder in the text."
+            if is_worth_counting(operation, given, rows):
+                remarks[_TO_COUNT] = result.summary.transaction
             return {**short, **_parts(None, cut), **remarks}
         found = answer[operation.rows][skipped:]
         places = outside_sections(found) if is_brief and operation is recall else range(len(found))

@@ -249,7 +249,7 @@ class OwnIndexes:
 
 def _built(view: OverlayView, definition: IndexDefinition) -> _Private:
     """Build a private index of the snapshot's elements, and subscribe it to the writes that affect it."""
-    changes, element, dirty = view.changes, definition.element, _dirty(view, definition)
+    changes, element, dirty = view.changes, definition.element, dirty_slots(view, definition)
     private = _Private(view.base.store.make_index(definition), changes.rollbacks, dirty, changes.chunks(element).base)
     if definition.kind is IndexKind.FULLTEXT and not _is_own(view, definition.name):
         private.index = view.base.text_fork(definition.name)
@@ -280,7 +280,8 @@ def _older(view: OverlayView, definition: IndexDefinition) -> IntArray:
     return view.base.relationships(definition.labels)
 
 
-def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
+def dirty_slots(view: OverlayView, definition: IndexDefinition) -> BitMap:
+    """Return the elements of the snapshot whose entries in an index the transaction may have changed."""
     changes, element = view.changes, definition.element
     dirty = changes.dead[element]
     for key in definition.keys:

@@ -63,7 +63,7 @@ from ..view import (
 )
 from .adjacency import OwnAdjacency
 from .changes import Changes, copied
-from .indexes import OwnIndexes
+from .indexes import OwnIndexes, dirty_slots
 from .name_order import ordered_by_key, ordered_labels
 from .patches import are_patched, patched
 
@@ -671,6 +671,11 @@ class OverlayView(TextSearches, VectorSearches):
         return links.Graph(
             self, changes.relationships.top, self.base.deleted_relationships | changes.dead_relationships
         )
+
+    def changed_for(self, definition: IndexDefinition) -> BitMap:
+        """Return the slots of the new elements, and of those whose entries in an index may have changed."""
+        own = self.changes.chunks(definition.element)
+        return dirty_slots(self, definition) | BitMap(range(own.base, own.top))
 
     def text_reader(self, name: str) -> TextReader:
         return self._indexes.text_reader(self, name)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.memory.model.headings import is_note
 from memoradb.memory.model.location import cited
@@ -73,6 +73,13 @@ def shortened(text: str) -> str:
 def line_width() -> int:
     """Return the width for lines that are not stored text."""
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else PIPE_WIDTH
+
+
+def repeats_note(database: HasMemory, transaction: int | None) -> str | None:
+    """Return how many messages repeat what a change has taken back. It is committed, so a failure only omits that."""
+    with suppress(MemoraDBError):
+        return database.memory.repeats(transaction).note if transaction else None
+    return None
 
 
 def say_undo(transaction: int) -> None:

@@ -9,7 +9,7 @@ import click
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.search.similar import SAME_SCORE_MIN
 
-from .memory_output import say, say_memory, say_undo
+from .memory_output import repeats_note, say, say_memory, say_undo
 from .options import target_options
 from .target import opened
 from .words import MODE_OF_REASON, REASONS, status_word
@@ -73,7 +73,9 @@ def _forget(database: HasMemory, ids: tuple[str, ...], mode: str, reason: str | 
         if memory.note:
             say(memory.note)
     others = {other.id: other for memory in removed for other in memory.same}
-    if mode != "hide" and len(ids) == 1:  # hiding has searched for them already
+    if mode != "hide" and len(ids) == 1:  # hiding has searched already
+        if note := repeats_note(database, removed[0].transaction):
+            say(note)
         others = {other.id: other for other in database.memory.similar(ids[0]) if other.score >= SAME_SCORE_MIN}
     if others:
         say("\nThese may say the same, and stay until you remove them too:")

@@ -6,6 +6,7 @@ import pytest
 
 import memoradb
 from tests.memory.correcting.claims import CLAIM, MODEL, corrected, lines, say
+from tests.memory.editing.sessions import repeats_after
 
 LINK = "https://wiki.example.org/teams/platform/onboarding-checklist"
 LONG = (
@@ -70,7 +71,7 @@ def marked(db):
 )
 def test_a_removed_message_marks_only_what_says_the_same(db, named, removed, other, is_repeated):
     id, *_ = chat(db, [("Bo", removed), (named, "Morning"), ("Cy", other), ("佐藤", "はい"), ("王小明", "好的")])
-    assert db.memory.forget(id, "retract")[0].repeats == (1 if is_repeated else None)
+    assert repeats_after(db, *db.memory.forget(id, "retract")) == is_repeated
     assert marked(db) == [other] * is_repeated
 
 
@@ -94,7 +95,7 @@ def test_a_removed_fact_does_not_follow_a_name_a_mention_or_a_link(db, named, ot
 def test_a_loose_match_quotes_the_removed_fact_and_is_not_said_to_repeat_it(db):
     id = db.memory.store("The migration scripts are approved by Ingrid").id
     say(db, "The migration is ready, and waits for Ingrid")
-    assert db.memory.forget(id, "retract")[0].repeats is None
+    assert repeats_after(db, *db.memory.forget(id, "retract")) == 0
     (found,) = db.memory.recall("migration")
     assert found.repeats is None and found.successor.content.startswith('wrong in whole or in part: "The migration s')
 
@@ -171,5 +172,5 @@ def test_forty_removals_among_a_thousand_messages_mark_at_most_four_others(db, l
         parts = {"thing": chance.choice(things), "event": chance.choice(events), "number": chance.randint(2, 60)}
         said[chance.choice(frames).format(name=name, other=other, **parts)] = speaker
     ids = chat(db, [(speaker, text) for text, speaker in said.items()])
-    counted = sum(db.memory.forget(id, "retract")[0].repeats or 0 for id in chance.sample(ids, 40))
+    counted = sum(repeats_after(db, *db.memory.forget(id, "retract")) for id in chance.sample(ids, 40))
     assert counted <= 4 and len(marked(db)) <= 4

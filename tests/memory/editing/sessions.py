@@ -40,3 +40,7 @@ def told(db, question=QUESTION):
 
 def marked(db):
     return db.execute("MATCH (m)-[:REPEATS|STATED]->() RETURN DISTINCT m.content AS text ORDER BY text").column("text")
+
+
+def repeats_after(db, changed):
+    return db.memory.repeats(changed.transaction).count

@@ -57,7 +57,7 @@ def hidden(db, text):
 )
 def test_the_order_makes_no_difference(db, say, hides_first, fact, reply, is_related, is_withheld, monkeypatch):
     if not is_related:
-        monkeypatch.setattr("memoradb.memory.correcting.repeats.TURN_NS_MAX", 0)
+        monkeypatch.setattr("memoradb.memory.correcting.occasions.TURN_NS_MAX", 0)
     id = db.memory.store(fact).id
     steps = [lambda: db.memory.forget(id, "hide"), lambda: say(db, *OTHERS, "Sum up the session", reply)]
     for step in steps if hides_first else reversed(steps):

@@ -1,9 +1,9 @@
-"""A change counts the messages that repeat what it takes back. Only hiding and erasing touch them."""
+"""The messages that repeat what a change takes back are counted on request. Only hiding and erasing touch them."""
 
 import pytest
 
 import memoradb
-from tests.memory.editing.sessions import CLAIM, QUESTION, by_hook, captured, marked, told
+from tests.memory.editing.sessions import CLAIM, QUESTION, by_hook, captured, marked, repeats_after, told
 
 
 @pytest.fixture
@@ -23,7 +23,10 @@ def test_a_correction_counts_the_turn_and_its_echoes_but_not_the_correcting_turn
     captured(db, "Run the migration", "Connected with psql -p 5544, and it ran.")
     captured(db, "That is wrong: it is 6655, not 5544.", "I will use 6655.")
     updated = db.memory.update(id, CLAIM.format(6655))
-    assert updated.repeats == 3 and "(3)" in updated.note and not marked(db)
+    counted = db.memory.repeats(updated.transaction)
+    assert (
+        (updated.repeats, updated.note, counted.count) == (None, None, 3) and "(3)" in counted.note and not marked(db)
+    )
     echo = db.execute("MATCH (m:Memory {content: 'Noted, 5544.'}) RETURN m.id").value()
     assert [other.memory.id for other in db.memory.inspect(echo).neighbours if other.relation == "repeats"] == [id]
     db.memory.undo(updated.transaction)
@@ -31,7 +34,7 @@ def test_a_correction_counts_the_turn_and_its_echoes_but_not_the_correcting_turn
 
 
 def test_a_session_that_was_given_the_memory_is_found_by_the_record(db, monkeypatch):
-    monkeypatch.setattr("memoradb.memory.correcting.repeats.TURN_NS_MAX", 0)  # no session ran at the same time
+    monkeypatch.setattr("memoradb.memory.correcting.occasions.TURN_NS_MAX", 0)  # no session ran at the same time
     id = db.memory.store(CLAIM.format(5544), project="/shop").id
     by_hook(db, QUESTION, "given")
     captured(db, "Run the migration", "It ran on 5544.", session="given")
@@ -59,7 +62,7 @@ def test_a_removal_reaches_the_repetitions_and_reviving_brings_them_back(db, mod
     id = said_and_stored(db)
     before = told(db)
     (forgotten,) = db.memory.forget(id, mode)
-    assert forgotten.repeats == 2 and not forgotten.same
+    assert (forgotten.repeats or repeats_after(db, forgotten)) == 2 and not forgotten.same
     assert len(marked(db)) == (2 if mode == "hide" else 0)
     assert db.execute("MATCH (m:Memory {withheld: true}) RETURN count(*)").value() == (3 if mode == "hide" else 0)
     db.memory.revive([id])
@@ -92,7 +95,7 @@ def test_what_was_replaced_is_given_on_request_with_its_successor(db):
     stored = db.memory.store(CLAIM.format(6655), project="/shop", supersedes=id)
     latest = db.memory.update(stored.id, CLAIM.format(7766), mode="changed")
     hook, context, *results = told(db)
-    assert stored.repeats == 2 and "5544" not in hook + context
+    assert repeats_after(db, stored) == 2 and "5544" not in hook + context
     assert [result.endswith("7766')") for result in results if "5544" in result] == [True]
     db.memory.forget([latest.id, stored.id], "retract")
     assert "Noted, 5544." in told(db)[0]
@@ -146,7 +149,7 @@ def test_erasing_by_id_selects_the_repetitions_also_of_an_earlier_version(db):
 def test_only_a_value_counts_and_a_common_one_only_on_its_subject(db, old, new, texts, expected):
     id = db.memory.store(old).id
     captured(db, *texts)
-    assert (db.memory.update(id, new).repeats or 0) == len(expected)
+    assert repeats_after(db, db.memory.update(id, new)) == len(expected)
 
 
 def test_a_locked_or_held_message_stays_and_the_reply_says_so(db):
@@ -161,7 +164,7 @@ def test_a_locked_or_held_message_stays_and_the_reply_says_so(db):
 def test_another_space_is_not_counted(db):
     id = db.memory.store(CLAIM.format(5544), space="ada").id
     db.memory.add([{"role": "user", "content": CLAIM.format(5544)}], space="bo")
-    assert db.memory.update(id, CLAIM.format(6655)).repeats is None
+    assert repeats_after(db, db.memory.update(id, CLAIM.format(6655))) == 0
 
 
 @pytest.mark.parametrize("mode", ["correct", "changed"])

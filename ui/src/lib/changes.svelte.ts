@@ -1,6 +1,6 @@
 // The one way to run a change. It happens once for each gesture, says what it did, and can be undone.
 
-import { call, type Answer, type Failure, type Operation } from './api';
+import { call, inBackground, type Answer, type Failure, type Operation } from './api';
 import { isRepeatedGesture, renewControl, usedControl } from './gesture';
 import { live } from './live.svelte';
 import { whenLoaded } from './load.svelte';
@@ -88,7 +88,7 @@ function release(control: unknown): void {
 }
 
 type Row = { transaction?: number; note?: string };
-/** Their `note` tells what else the change has led to, such as messages that repeat a memory, or stale ones. */
+/** Their `note` tells what else the change has led to, such as messages that are withheld, or stale memories. */
 const WITH_NOTES: Operation[] = ['update', 'forget', 'decide', 'approve', 'merge'];
 /** A change of many memories may have a note for each. */
 const NOTES_MAX = 2;
@@ -111,13 +111,26 @@ export function change<Name extends Operation>(
     const worded = typeof summary === 'function' ? await summary(answer) : summary;
     const { text, name } = typeof worded === 'string' ? { text: worded, name: worded } : worded;
     const notes = new Set(rows.map((row) => row?.note).filter(Boolean));
-    say([text, ...(WITH_NOTES.includes(operation) ? [...notes].slice(0, NOTES_MAX) : [])].join(' '));
+    const hasNotes = WITH_NOTES.includes(operation);
+    say([text, ...(hasNotes ? [...notes].slice(0, NOTES_MAX) : [])].join(' '));
     if (transaction) {
+      if (hasNotes && operation !== 'merge' && isSingle(operation, inputs)) void addRepeats(transaction);
       changes.stack.push({ summary: name, transaction });
       toast.canUndo = true;
     }
     return answer;
   }, onfailure);
+}
+
+/** Whether a change concerns one memory, or one case of the review. */
+const isSingle = (operation: Operation, { ids = [] }: { ids?: string | string[] }) =>
+  [ids].flat().length <= (operation === 'decide' ? 2 : 1);
+
+/** Add to the message about a change how many messages repeat what it took back. Nothing waits for that count. */
+async function addRepeats(transaction: number): Promise<void> {
+  const { text } = toast;
+  const counted = await inBackground(() => call('repeats', { number: transaction })).catch(() => undefined);
+  if (counted?.note && toast.text === text) toast.text = `${text} ${counted.note}`;
 }
 
 /** Take back a change, by default this tab's latest, and name it. */

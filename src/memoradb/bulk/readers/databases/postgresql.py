@@ -299,8 +299,8 @@ class PostgresSnapshot(AlchemySnapshot):
         found = self._foreign_keys([one.oid for one in relatives])
         for owner, target, own, others, has_period in sorted(found, key=lambda row: row[0] != member.oid):
             if columns >= set(own) and not has_period:
-                target = self._wholes.get(target, target)
-                references.setdefault(Reference(tuple(own), target, tuple(others), covers_all and owner == member.oid))
+                whole = self._wholes.get(target) or target
+                references.setdefault(Reference(tuple(own), whole, tuple(others), covers_all and owner == member.oid))
         names = tuple(one.name for one in ancestors if one.is_listed)
         return TableSchema(table, (), key, tuple(references), ancestors=names)
 
