@@ -270,6 +270,7 @@ options.ldbc = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.manual = $(options.mixed) --packages '$(PACKAGES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST)' --only '$(ONLY)'
+options.operations = --only '$(ONLY)' --stores '$(STORES)'
 options.paths = --against '$(AGAINST)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
@@ -288,7 +289,7 @@ options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed retention retrieval turnover updates users
+ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed operations retention retrieval turnover updates users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

@@ -25,9 +25,9 @@ VARIANCE_FACTOR = 2
 """Variance of a count, relative to that of independent cases. Queries that share a graph were measured at up to 2."""
 
 
-def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
-    """Call a test with ``seeds``, a range of the given length, in each tier."""
-    tiers = [pytest.param(range(quick), id="quick")] if quick else []
+def seeds(*, quick: int, long: int = 0, soak: int, is_gate: bool = False) -> pytest.MarkDecorator:
+    """Call a test with ``seeds``, a range of the given length, in each tier. Of a gate, only the long tier rotates."""
+    tiers = [pytest.param(range(quick), id="quick", marks=[pytest.mark.gate] * is_gate)] if quick else []
     if long:
         tiers.append(pytest.param(range(quick, quick + long), id="long"))
     if SOAK_SEED:

@@ -9,7 +9,9 @@ import pytest
 
 from bench import report, saved
 from bench.__main__ import programs
+from bench.operations.cases import CASES, WITH_MODEL
 from bench.report import Row
+from memoradb.memory.memory import OPERATIONS
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
 
@@ -113,3 +115,7 @@ def test_an_edit_by_hand_is_noticed_and_not_sealed_by_a_partial_run(publish, tmp
     assert not saved.is_intact(saved.load(path))
     with pytest.raises(SystemExit, match="edited by hand"):
         publish("second", [("b", 1)], partial=True)
+
+
+def test_every_operation_of_the_memory_is_timed():
+    assert sorted((*CASES, *WITH_MODEL)) == sorted(OPERATIONS.modules)

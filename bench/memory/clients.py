@@ -29,8 +29,8 @@ STUCK_SECONDS = 60
 class Client:
     """An MCP client with its own ``memoradb mcp`` process."""
 
-    def __init__(self, store: str) -> None:
-        command = [sys.executable, "-m", "memoradb", "mcp", "--data", store]
+    def __init__(self, store: str, *options: str) -> None:
+        command = [sys.executable, "-m", "memoradb", "mcp", "--data", store, *options]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._ids = count()
 

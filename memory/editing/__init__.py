@@ -1,5 +1,6 @@
 """Change existing memories.
 
-``stored_memory`` reads one. ``changes`` corrects, merges, forgets and revives them, ``splitting`` takes a merge apart,
-and ``hiding`` withholds what a person does not want kept. All write through ``model.changing``.
+``stored_memory`` reads them. ``changes`` corrects and merges them, ``splitting`` takes a merge apart, and ``hiding``
+withholds what a person does not want kept. ``forgetting`` and ``reviving`` work on a selection in ``rounds``.
+All write through ``model.changing``.
 """

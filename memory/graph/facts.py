@@ -12,9 +12,10 @@ times, and ends no other. Facts without dates in one ``store_all`` are from the 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property, partial
 from math import inf
+from operator import itemgetter
 from typing import Any, Final, TypeAlias, cast
 
 import msgspec
@@ -187,9 +188,20 @@ def believed(call: Call, topic: Topic) -> list[Fact]:
     return _read(call, Names(call, topic[2]), _ALL, topic, Predicate.read(call, topic[1]))
 
 
-def stored_facts(call: Call, names: Names, topic: Topic, predicate: Predicate) -> Iterator[list[Fact]]:
-    """Yield the unretracted facts of a topic, or those of each speaker if its subject is "I"."""
-    return (_read(call, names, _ALL, one, predicate) for one in _by_speaker(call, [topic]))
+def facts_of_each(
+    call: Call, names: Callable[[Any], Names], topics: Sequence[tuple[Topic, Predicate]]
+) -> list[list[Fact]]:
+    """Return the unretracted facts of each topic. ``names`` is from ``names_by_space``."""
+    for space in {topic[2] for topic, _ in topics}:
+        names(space).look_up(topic[0] for topic, _ in topics if topic[2] == space)
+    asked = [
+        _parameters(names(topic[2]), topic, predicate) | {"place": n} for n, (topic, predicate) in enumerate(topics)
+    ]
+    found: list[list[Fact]] = [[] for _ in topics]
+    rows: list[Any] = call.rows(_OF_EACH, topics=asked) if asked else []
+    for *row, place in checked(sorted(rows, key=itemgetter(0))):
+        found[place].append(Fact(*row))
+    return found
 
 
 def _read(call: Call, known: Names, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
@@ -227,16 +239,11 @@ def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
 def settle_again(call: Call, topics: Iterable[Topic]) -> dict[str, Topic]:
     """Recompute and write the validity of these topics' facts. Return the topic of each that is no longer ended."""
     names, predicate = names_by_space(call), cache(partial(Predicate.read, call))
-    given = {one: topic for topic in dict.fromkeys(topics) for one in _by_speaker(call, [topic])}
+    given = {one: topic for topic in dict.fromkeys(topics) for one in by_speaker(call, [topic])}
     decided = [topic for topic in given if predicate(topic[1]).is_functional or predicate(topic[1]).declared]
-    asked = [_parameters(names(topic[2]), topic, predicate(topic[1])) | {"place": n} for n, topic in enumerate(decided)]
-    stored: list[list[Fact]] = [[] for _ in decided]
-    rows: list[Any] = call.rows(_OF_EACH, topics=asked) if asked else []
-    for *row, place in checked(rows):
-        stored[place].append(Fact(*row))
+    stored = facts_of_each(call, names, [(topic, predicate(topic[1])) for topic in decided])
     restored, changed = dict[str, Topic](), list[Fact]()
     for topic, facts in zip(checked(decided), stored, strict=True):
-        facts.sort(key=lambda fact: fact.id)
         ended = {fact.id for fact in facts if fact.status == "ended"}
         changed += settle(facts, call.context.now_ns) if predicate(topic[1]).is_functional else _release(facts)
         restored |= {fact.id: given[topic] for fact in facts if fact.id in ended and fact.status != "ended"}
@@ -244,7 +251,7 @@ def settle_again(call: Call, topics: Iterable[Topic]) -> dict[str, Topic]:
     return restored
 
 
-def _by_speaker(call: Call, topics: Iterable[Topic]) -> Iterator[Topic]:
+def by_speaker(call: Call, topics: Iterable[Topic]) -> Iterator[Topic]:
     """Replace a topic about "I", as earlier releases stored it, by one for each speaker."""
     for topic in dict.fromkeys(topics):
         if isinstance(topic[0], str) and key_of(topic[0]) in SELF and topic[0] != "ME":

@@ -6,7 +6,7 @@ split loses nothing, and there are no chains to follow. "User" and "the user" ar
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache, partial
 from typing import Any, Final
 
@@ -18,7 +18,7 @@ USER: Final = ("user", "the user")
 SELF: Final = ("i", "me", "myself")
 """The keys of the names for the speaker. Only facts of earlier releases have one as their subject."""
 
-_ENTITY: Final = "MATCH (e:Entity {{key: $key}}) WHERE {} RETURN e.name, e.aliases"
+_ENTITIES: Final = "UNWIND $keys AS key MATCH (e:Entity {{key: key}}) WHERE {} RETURN key, e.name, e.aliases"
 _SPACES: Final = "MATCH (e:Entity) WHERE e.key IN $keys RETURN DISTINCT coalesce(e.space, '') AS space ORDER BY space"
 _IS_HERE: Final = "($spaces IS NULL OR coalesce(n.space, '') IN $spaces)"
 _ENTITY_NODES: Final = f"MATCH (n:Entity {{key: $key}}) WHERE {_IS_HERE} RETURN id(n)"
@@ -54,14 +54,19 @@ class Names:
         self._entities: dict[str, tuple[str, list[str]] | None] = {}
         self._user: str | None = None
 
+    def look_up(self, names: Iterable[str]) -> None:
+        """Read the entities of some names with one statement."""
+        if keys := [key for key in dict.fromkeys(map(key_of, names)) if key not in self._entities]:
+            self._entities |= dict.fromkeys(keys)
+            statement = _ENTITIES.format(in_space("e", self._space))
+            for key, spelled, aliases in self._call.rows(statement, keys=keys, space=self._space):
+                listed = aliases if isinstance(aliases, list) else []
+                self._entities[str(key)] = str(spelled), [alias for alias in listed if isinstance(alias, str)]
+
     def entity(self, name: str) -> tuple[str, list[str]] | None:
         """Return the stored spelling of a name and its aliases, or None if no entity has it."""
         if (key := key_of(name)) not in self._entities:
-            self._entities[key] = None
-            statement = _ENTITY.format(in_space("e", self._space))
-            for spelled, aliases in self._call.rows(statement, key=key, space=self._space):
-                listed = aliases if isinstance(aliases, list) else []
-                self._entities[key] = str(spelled), [alias for alias in listed if isinstance(alias, str)]
+            self.look_up([name])
         return self._entities[key]
 
     def same(self, name: str) -> list[str]:

@@ -15,7 +15,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..local_time import has_passed, is_announced
 from ..schema import CURRENT
-from .facts import Fact, settle, stored_facts
+from .facts import Fact, by_speaker, facts_of_each, settle
 from .names import names_by_space
 from .predicates import Predicate
 from .said import VALIDITY, expiry_of, life_of
@@ -59,7 +59,7 @@ class Affected:
         waiting = set(ids)
         while waiting := {id for id in waiting if isinstance(id, str)} - self.memories.keys():
             rows: list[Any] = call.rows(_READ, ids=sorted(waiting))
-            waiting = set[Any]()
+            waiting, functional = set[Any](), list[Any]()
             for (memory,) in checked(rows):
                 self.memories[memory["id"]] = memory
                 waiting.update(memory["replaced"])
@@ -71,10 +71,11 @@ class Affected:
                         self._facts.add(memory["id"])
                 elif topic not in seen:
                     seen.add(topic)
-                    for facts in stored_facts(call, names(topic[2]), topic, predicate(topic[1])):
-                        self._topics[members := tuple(fact.id for fact in facts)] = facts
-                        self._facts.update(members)
-                        waiting.update(members)
+                    functional.append(topic)
+            for facts in facts_of_each(call, names, [(one, predicate(one[1])) for one in by_speaker(call, functional)]):
+                self._topics[members := tuple(fact.id for fact in facts)] = facts
+                self._facts.update(members)
+                waiting.update(members)
 
     def settle(self, *, keeps_ends: bool = False) -> set[int]:
         """Write the differences. Return the nodes for which that changes what counts as said.

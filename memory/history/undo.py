@@ -7,6 +7,7 @@ of values. It also fails if a later decision, derivation or repetition rests on 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
 from functools import cached_property
 from typing import Any, Final
@@ -61,12 +62,12 @@ _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", REPEATS, STATED, *RES
 """Relationship types that operations add to or remove from existing memories."""
 
 _SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
-_MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
 _IDS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN node, m.id"
-_LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
-_UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
-_LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
-_SUPERSEDED: Final = f"{_MEMORY} MATCH (m)<-[:SUPERSEDES]-(n) RETURN n.id"
+_ENDS: Final = "UNWIND $links AS link MATCH (a) WHERE id(a) = link[0] MATCH (b) WHERE id(b) = link[1]"
+_LINKED: Final = f"{_ENDS} MATCH (a)-[r:{{}}]->(b) RETURN link[0], link[1], id(r) ORDER BY id(r)"
+_UNLINK: Final = "UNWIND $links AS link MATCH ()-[r]->() WHERE id(r) = link DELETE r"
+_LINK: Final = f"{_ENDS} CREATE (a)-[r:{{}}]->(b) SET r = link[2]"
+_RETYPE: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _RESTING: Final = f"""\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
@@ -129,6 +130,8 @@ class _Undoing:
         self._edit = edit
         self._tail = tail
         self._together = together
+        self._retyped = defaultdict[str, list[int]](list)
+        """The nodes whose type each statement restores."""
         self._number, self._position = commit.transaction, commit.position
         if deleted_by(commit.changeset) and len(together) == 1:
             raise ArgumentError(f"Transaction {commit.transaction} deleted old memories, which cannot be undone.")
@@ -198,6 +201,8 @@ class _Undoing:
         mine = {node: self._mine(node) for node in checked(self._nodes)}
         self._check_nothing_rests_on(mine)
         old_values = {node: self._old_values(node, version) for node, version in mine.items()}
+        for statement, nodes in self._retyped.items():
+            call.rows(statement, nodes=nodes)
         self._put_back_links()
         self._edit.set(old_values, overrides_lock=True)
         upgrade(call, old_values)  # they may be those of an earlier release
@@ -269,9 +274,14 @@ class _Undoing:
             ("status" in changed and not (statuses <= {"active", "conflict", "ended"} or _is_overtaken(before, after)))
             or _own_end(before) != _own_end(after)
             or before.get("version") != after.get("version")
-            or ("ended_by" in changed and any(id in enders for (id,) in self._call.rows(_SUPERSEDED, id=node)))
+            or ("ended_by" in changed and not enders.isdisjoint(self._successors(node)))
         )
         return changed | _VALIDITY if is_explicit else changed - _VALIDITY
+
+    def _successors(self, node: int) -> Sequence[Value]:
+        view = self._call.context.view
+        links = view.expand(self._slots([node]), ("SUPERSEDES",), Direction.IN)
+        return view.property(Element.NODE, links.node, "id").values()
 
     def _check_nothing_rests_on(self, mine: Mapping[int, _Version]) -> None:
         nodes = [node for node, version in mine.items() if _adds_claim(version)]
@@ -291,7 +301,7 @@ class _Undoing:
     # --- writes
 
     def _old_values(self, node: int, mine: _Version) -> dict[str, Value]:
-        """Restore a memory's type, and return the properties to set."""
+        """Return the properties to set, and note a type to restore."""
         before, after, view = mine.before, mine.after, self._call.context.view
         if not before and CORRECTS in after:  # the message holds again, as if it had never been corrected
             return {"status": "retracted", CORRECTS: [], FORMER: Former().stored(is_disputed=False)}
@@ -328,7 +338,7 @@ class _Undoing:
         if TYPE in names:
             parts = [f"REMOVE m:{after[TYPE]}"] if after[TYPE] else []
             parts += [f"SET m:{before[TYPE]}"] if before[TYPE] else []
-            self._call.rows(" ".join((_MEMORY, *parts)), id=node)
+            self._retyped[" ".join((_RETYPE, *parts))].append(node)
         return with_stale_vectors(values)
 
     @cached_property
@@ -343,17 +353,27 @@ class _Undoing:
 
     def _put_back_links(self) -> None:
         """Find relationships by their ends, since one that an undo restored has a new id."""
-        rows = self._call.rows
-        is_intact = all(rows(_UNLINK.format(type), start=start, end=end) for type, start, end in self._gained)
+        ends = [*self._gained, *((link.type, link.source, link.target) for link in self._lost)]
+        present = defaultdict[tuple[str | None, int, int], list[int]](list)
+        for type in sorted({str(type) for type, _, _ in ends}):
+            pairs = sorted({(start, end) for own, start, end in ends if own == type})
+            rows: list[Any] = self._call.rows(_LINKED.format(type), links=list(map(list, pairs)))
+            for start, end, id in rows:
+                present[type, start, end].append(id)
+        removed = [present[link].pop() for link in self._gained if present[link]]
+        is_intact, restored = len(removed) == len(self._gained), defaultdict[str, list[Any]](list)
         for link in self._lost:
-            ends = {"start": link.source, "end": link.target}
-            is_intact &= link.type == "SUPERSEDES" or not rows(f"{_LINKED.format(link.type)} RETURN true", **ends)
-            rows(_LINK.format(link.type), **ends, values=dict(link.properties))
+            is_intact &= link.type == "SUPERSEDES" or not present[link.type, link.source, link.target]
+            restored[link.type].append([link.source, link.target, dict(link.properties)])
         if not is_intact:
             raise ArgumentError(
                 f"The topics or sources of transaction {self._number} were changed again, or undone already.",
                 hint="Undo the later change first.",
             )
+        if removed:
+            self._call.rows(_UNLINK, links=removed)
+        for type, links in restored.items():
+            self._call.rows(_LINK.format(type), links=links)
 
     def _put_back_setting(self, node: int, mine: _Version) -> None:
         names = _different(mine.before, mine.after) - {"name", "key", "space"}

@@ -66,3 +66,13 @@ def test_the_message_that_a_memory_was_learned_from_is_named(tmp_path, why):
     id = stored(tmp_path, "The user's sister Marta lives at 12 Rua das Flores in Porto.")
     printed = memoradb("memory", "remove", id, "--why", why, "--yes", "--data", tmp_path).stdout
     assert message in printed and other not in printed
+
+
+@pytest.mark.parametrize(
+    "change", [["remove", "--why", "wrong"], ["forget", "--mode", "retract"], ["update", "Port 1"]]
+)
+def test_a_single_change_counts_the_messages_that_repeat_it(tmp_path, change):
+    said = "The staging database listens on port 5544"
+    memoradb("memory", "add", f"Mind you: {said}.", "--data", tmp_path)
+    printed = memoradb("memory", change[0], stored(tmp_path, said), *change[1:], "--data", tmp_path).stdout
+    assert "Messages that repeat what it said (1)" in printed

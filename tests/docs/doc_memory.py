@@ -55,6 +55,9 @@ RETURN status""",
     "undo": """\
 CALL memory.undo(5, 'She does work there.')
 YIELD undone""",
+    "repeats": """\
+CALL memory.repeats(5)
+YIELD count""",
     "recent": """\
 CALL memory.recent({limit: 2, types: ['fact', 'preference']})
 YIELD type, content, about""",

@@ -53,8 +53,7 @@ def check_folder(db, vault, folder, hidden):
             ), text
 
 
-@pytest.mark.gate
-@campaigns.seeds(quick=1, long=4, soak=300)
+@campaigns.seeds(quick=1, long=4, soak=300, is_gate=True)
 def test_the_memories_follow_any_edits(tmp_path, seeds):
     for seed in seeds:
         with memoradb.open(None) as db:

@@ -118,7 +118,8 @@ def test_forgetting_is_never_refused_and_lets_no_other_write_through(tmp_path, m
         for statement in (f"{forget} {write}", f"{write} WITH 1 AS one {forget} RETURN id"):
             with pytest.raises(errors.LimitError):
                 ada.execute(statement, {"id": fact, "mode": mode})
-        assert ada.memory.forget(fact, mode)[0].repeats == 3
+        (forgotten,) = ada.memory.forget(fact, mode)
+        assert (forgotten.repeats or ada.memory.repeats(forgotten.transaction).count) == 3
 
 
 @every

@@ -81,6 +81,22 @@ def test_replies_have_only_what_a_model_can_use():
         assert served.database.memory.projects() == []
 
 
+@pytest.mark.parametrize("tools", ["core", "standard"])
+def test_a_single_change_is_told_how_many_messages_repeat_it(tools):
+    async def work(client):
+        old, new = (f"The staging database listens on port {port}" for port in (5544, 6655))
+        served.database.memory.add([{"role": "user", "content": f"Mind you: {text}."} for text in (old, new)])
+        id = (await call(client, "store_memory", content=old))["id"]
+        assert "what it said (1)" in (await call(client, "update_memory", id=id, content=new))["note"]
+        assert "note" not in await call(client, "update_memory", id=id, content=f"{new}, as of today")
+        wrong = {"wrong": True} if tools == "core" else {"mode": "retract"}
+        (removed,) = (await call(client, "forget_memory", ids=[id], **wrong))["memories"]
+        assert "what it said (1)" in removed["note"] and removed.get("repeats") == (None if tools == "core" else 1)
+
+    with serve(mcp=True, mcp_tools=tools) as served:
+        talk(served.mcp_url, work)
+
+
 def test_a_former_value_returns_only_if_the_new_one_was_wrong():
     async def work(client):
         old = (await call(client, "store_memory", content="Bo's number is 555-0101"))["id"]

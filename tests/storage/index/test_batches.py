@@ -298,9 +298,8 @@ def run(seed: int, element: Element, sizes: list[int]) -> None:
     engine.close()
 
 
-@pytest.mark.gate
 @pytest.mark.parametrize("element", Element)
-@campaigns.seeds(quick=1, long=4, soak=200)
+@campaigns.seeds(quick=1, long=4, soak=200, is_gate=True)
 def test_each_index_agrees_with_a_scan_under_tiny_thresholds(element: Element, seeds: range) -> None:
     names = under("storage.index", "storage.overlay", "storage.properties", "storage.store", "storage.text")
     for seed in seeds:
@@ -308,9 +307,8 @@ def test_each_index_agrees_with_a_scan_under_tiny_thresholds(element: Element, s
             run(seed, element, [1, 2, 5, 20, 70])
 
 
-@pytest.mark.gate
 @pytest.mark.parametrize("element", Element)
-@campaigns.seeds(quick=1, long=1, soak=50)
+@campaigns.seeds(quick=1, long=1, soak=50, is_gate=True)
 def test_each_index_agrees_with_a_scan_around_the_real_thresholds(element: Element, seeds: range) -> None:
     for seed in seeds:
         thresholds = [upkeep.TOGETHER_MIN, blocks.BLOCK_ROWS_MIN, *([frozen.FROZEN_ROWS_MIN] if seed else [])]

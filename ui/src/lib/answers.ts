@@ -762,6 +762,10 @@ export interface Answers {
     moved: number;
     note?: string;
   };
+  repeats: {
+    count: number;
+    note?: string;
+  };
   retention: {
     rules: {
       days: number;

@@ -115,13 +115,7 @@ def short_chains():
         yield {150: short, 600: long}
 
 
-def gate_unless_dear(text):
-    """Three statements take as long as all others together, so they run in a slice."""
-    is_dear = any(word in text for word in ("GROUPS", "ACYCLIC", "OPTIONAL"))
-    return text if is_dear else pytest.param(text, marks=pytest.mark.gate)
-
-
-@pytest.mark.parametrize("text", [*map(gate_unless_dear, STATEMENTS + ALONG_A_PATH)])
+@pytest.mark.parametrize("text", STATEMENTS + ALONG_A_PATH)
 def test_four_times_the_chain_takes_four_times_the_calls_and_bytes(short_chains, text, monkeypatch):
     monkeypatch.setattr(deep, "LONG_HOPS", 32)
     work = []
