@@ -24,6 +24,7 @@ from .operations import provenance as _provenance
 from .operations import questions as _questions
 from .operations import recall as _recall
 from .operations import remind as _remind
+from .operations import repeats as _repeats
 from .operations import retention as _retention
 from .operations import review as _review
 from .operations import sessions as _sessions
@@ -45,6 +46,7 @@ class Memory:
     update = _change.update
     forget = _change.forget
     undo = _change.undo
+    repeats = _repeats.repeats
     recent = _browse.recent
     concepts = _browse.concepts
     explore = _browse.explore

@@ -48,6 +48,7 @@ from .operations.questions import Mentioned as Mentioned
 from .operations.questions import Question as Question
 from .operations.questions import Recording as Recording
 from .operations.remind import Briefing as Briefing
+from .operations.repeats import Repeated as Repeated
 from .operations.retention import Example as Example
 from .operations.retention import RetentionPreview as RetentionPreview
 from .operations.retention import RetentionRun as RetentionRun

@@ -18,16 +18,16 @@ def test_the_question_shares_no_word_with_its_passage():
     assert set(re.findall(r"\w+", GUIDE_QUESTION.lower())).isdisjoint(re.findall(r"\w+", GUIDE_PASSAGE.lower()))
 
 
-def test_the_related_chunks_are_those_closest_to_the_question():
+def test_the_related_passages_are_those_closest_to_the_question():
     def embedder(texts):
         return [[1.0, float(len(text))] for text in texts]
 
     texts = ["x" * length for length in range(9, 0, -1)]
     with memoradb.open(embedder=embedder) as db:
-        db.execute("CREATE VECTOR INDEX meaning FOR (c:Chunk) ON (c.embedding)")
-        db.execute("CREATE FULLTEXT INDEX words FOR (c:Chunk) ON EACH [c.text]")
-        db.execute("CREATE (:Entity)<-[:MENTIONS]-(:Chunk {text: 'not embedded yet'})")
-        chunk = "(:Chunk {text: text, embedding: ai.embedding(text)})"
+        db.execute("CREATE VECTOR INDEX meaning FOR (c:Passage) ON (c.embedding)")
+        db.execute("CREATE FULLTEXT INDEX words FOR (c:Passage) ON EACH [c.text]")
+        db.execute("CREATE (:Entity)<-[:MENTIONS]-(:Passage {text: 'not embedded yet'})")
+        chunk = "(:Passage {text: text, embedding: ai.embedding(text)})"
         db.execute(f"MATCH (e:Entity) UNWIND $texts AS text CREATE {chunk}-[:MENTIONS]->(e)", {"texts": texts})
         assert db.execute(STATEMENT, {"question": "x"}).rows == [(None, "x", sorted(texts)[1:6])]
 
