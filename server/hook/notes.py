@@ -59,6 +59,11 @@ def from_text(text: str) -> tuple[Event, datetime] | None:
     return parse(b"")._replace(**msgspec.structs.asdict(note), is_noted=True, is_broken_off=bool(ended)), sent
 
 
+def read_note(folder: HookFolder, name: str) -> tuple[Event, datetime] | None:
+    """Return the event in a file that has it after the first line, and when it was sent."""
+    return from_text(folder.read(name).partition("\n")[2])
+
+
 def open_turn(event: Event, store: str) -> None:
     """Note a prompt, since no event may tell of its turn's end. Without a transcript, keep its text too."""
     folder, assistant = HookFolder(store), assistant_named(event.adder or event.client)

@@ -7,8 +7,8 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
-from memoradb.assistants.hook.capture import capture
 from memoradb.memory.reminding.asking import AT_START
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at
 from tests.cli.command import memoradb as cli
 from tests.repositories import a_repository, git

@@ -8,7 +8,7 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
-from memoradb.assistants.hook.capture import capture
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from tests.cli.command import memoradb as cli
 

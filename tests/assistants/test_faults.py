@@ -133,7 +133,7 @@ def test_a_turn_that_two_processes_read_at_once_is_stored_once(machine, db, monk
     monkeypatch.setattr(StoredMessages, "key_among", lambda *_: None)  # neither sees what the other stores
     monkeypatch.setattr(Recurring, "is_known_run", lambda *_: False)
     machine.fail_turn(monkeypatch, "a", "Count the ducks")
-    event, sent = missed._read(machine.folder, *machine.folder.missed())
+    event, sent = missed.read_note(machine.folder, *machine.folder.missed())
     for _ in range(2):
         missed.capture(db, event, machine.store, sent)
     assert db.execute("MATCH (n:Memory|Episode) RETURN count(*)").value() == 2

@@ -13,9 +13,9 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import background, command
-from memoradb.assistants.hook.capture import capture
 from memoradb.core.model_marks import FOLDER_PREFIX, OPENING
 from memoradb.exchange.transcripts import read_turns
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of

@@ -11,9 +11,9 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
-from memoradb.assistants.hook.capture import capture
 from memoradb.core.errors import AuthenticationError, ConfigurationError
 from memoradb.server.client.assistant import Remote
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.store import own_store

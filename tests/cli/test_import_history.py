@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.assistants.hook.capture import capture
 from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from tests.cli.importing import bring
 from tests.cli.past_sessions import ANSWER, LEDGER, SHOP, claude, codex, db, kept_for, projects, write

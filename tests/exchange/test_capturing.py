@@ -7,9 +7,9 @@ from zoneinfo import ZoneInfo
 import pytest
 
 import memoradb
-from memoradb.assistants.hook.capture import capture as capture_event
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import turns
+from memoradb.server.hook.capture import capture as capture_event
 from memoradb.server.hook.events import parse
 
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.assistants.hook.capture import capture
 from memoradb.clients import hermes, vscode
 from memoradb.clients.claude_code import slug_of
 from memoradb.core.codec import zstd
 from memoradb.memory.operations.remind import remind
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from tests.cli.importing import bring
 from tests.cli.past_sessions import SHOP, codex, db, projects, write  # noqa: F401

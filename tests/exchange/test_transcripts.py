@@ -6,11 +6,11 @@ import random
 import pytest
 
 import memoradb
-from memoradb.assistants.hook.capture import capture
 from memoradb.exchange import transcripts
 from memoradb.exchange.importing import import_source
 from memoradb.exchange.transcripts import read_turns, turns
 from memoradb.exchange.typed_text import prompt_words
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 
 from .claude_records import REFUSED, REPORT, Transcript

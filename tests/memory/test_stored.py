@@ -7,10 +7,10 @@ from datetime import UTC, datetime
 import pytest
 
 import memoradb
-from memoradb.assistants.hook.capture import capture
 from memoradb.core.clock import ManualClock
 from memoradb.exchange.importing import import_source
 from memoradb.memory.graph.said import said
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from memoradb.storage.opening.check import check
 from tests.exchange.source_files import write_all

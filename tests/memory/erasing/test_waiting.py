@@ -5,8 +5,8 @@ import json
 import pytest
 
 import memoradb
-from memoradb.assistants.hook.capture import capture
 from memoradb.core.errors import ArgumentError
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from tests.memory.erasing.graphs import build
 from tests.traces import traces

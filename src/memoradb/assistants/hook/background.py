@@ -85,7 +85,7 @@ def _noting_failure(store: str) -> Generator[None]:
     except DatabaseLocked:
         raise
     except Exception as error:
-        from .missed import cause_of
+        from memoradb.server.hook.outcomes import cause_of
 
         folder = HookFolder(store)
         if folder.error(CLOSED) != cause_of(error):

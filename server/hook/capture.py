@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from memoradb.clients.registry import assistant_named
+from memoradb.core.own_store import own_store
 from memoradb.core.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.repositories import inputs_to_follow
@@ -14,10 +15,10 @@ from memoradb.exchange.transcripts import Message, Turn, take_previous, turns
 from memoradb.exchange.typed_text import own_words
 from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.operations.repositories import follow_repository
-from memoradb.server.hook.events import Event
-from memoradb.server.hook.notes import open_turn
-from memoradb.server.hook.waiting import Waiting
-from memoradb.sharing.store import own_store
+
+from .events import Event
+from .notes import open_turn
+from .waiting import Waiting
 
 if TYPE_CHECKING:
     from memoradb.database import Database
