@@ -4,15 +4,16 @@
     faults/closed          why the store could not be opened
     faults/NAME.begun      a session whose capture is running, or was killed
     faults/NAME.failed     a session whose capture has failed
-    faults/NAME.ended      a session whose turn has broken off, and is about to be captured
+    faults/NAME.ended      a session whose turn has broken off or has lost its holder, and is about to be captured
     turns/NAME.open        a session whose turn has begun (see ``open_turns``)
+    queue/ID.queued        an event that the holder is to capture; its first line identifies that holder
     captured               when a turn was last captured, in seconds since 1970
     told                   the sessions that have heard of a failure
     tried                  its time is that of the last process that was started to mend one
     unstarted              a hook has waited longer for a new holder, which has not come up since
     spare                  room that is given up for a note on a full disk
 
-A note's first line is the error. No file has a user's words. The hook's own process loads this, so it imports little.
+A fault's first line is the error. No file has a user's words. The hook's own process loads this, so it imports little.
 """
 
 import errno
@@ -23,7 +24,7 @@ import zlib
 from .own_store import own_store
 
 CLOSED, BEGUN, FAILED = "closed", ".begun", ".failed"
-OPEN, ENDED = ".open", ".ended"
+OPEN, ENDED, QUEUED = ".open", ".ended", ".queued"
 CAPTURED_AT = "captured"
 UNSTARTED = "unstarted"
 LATE = "late"
@@ -49,6 +50,8 @@ class HookFolder:
         """Return the path of a file."""
         if name.endswith(OPEN):
             return os.path.join(self._path, "turns", name)
+        if name.endswith(QUEUED):
+            return os.path.join(self._path, "queue", name)
         is_fault = name == CLOSED or name.endswith((BEGUN, FAILED, ENDED))
         return os.path.join(self._path, "faults", name) if is_fault else os.path.join(self._path, name)
 
@@ -63,6 +66,10 @@ class HookFolder:
     def open_turns(self) -> list[str]:
         """Return the names of the sessions whose turns have begun, without the suffix."""
         return [name.removesuffix(OPEN) for name in self._list("turns")]
+
+    def queued(self) -> list[str]:
+        """Return the names of the notes of the events that a holder has accepted, and has not captured yet."""
+        return self._list("queue")
 
     def _is_under_way(self, name: str) -> bool:
         return name.endswith((BEGUN, ENDED)) and self.age(name) <= CAPTURE_SECONDS and not self.error(name)

@@ -58,7 +58,7 @@ class Home:
         return [handler["command"], *handler["args"]]
 
     def wait_for_capture(self, prompt: str) -> None:
-        """Wait until a prompt is stored. The hook leaves that to a background process."""
+        """Wait until a prompt is stored. The hook does not wait for that."""
         deadline = time.monotonic() + CAPTURE_SECONDS_MAX
         while prompt not in self.memoradb("query", "--format", "csv", "MATCH (m:Memory) RETURN m.content"):
             if time.monotonic() > deadline:

@@ -1,8 +1,11 @@
 """The holder's side of the protocol ``hook``. The process that an assistant starts is in ``assistants.hook``.
 
 ``events`` knows the assistants' formats, ``serving`` answers them, and ``delivery`` gets the text from
-``memory.briefing`` and ``memory.remind``. That process imports only the constants here, and ``open_turns``.
-``notes`` and ``waiting`` keep track of a turn from its prompt on.
+``memory.briefing`` and ``memory.remind``. That process imports only the constants here, ``environment`` and
+``open_turns``. ``notes`` and ``waiting`` keep track of a turn from its prompt on.
+
+``capture`` stores an ended turn, and ``outcomes`` notes how that went. ``capture_queue`` runs both in the holder
+where it can; otherwise the hook starts a process for them.
 """
 
 OPTIONS = b"\0"
@@ -21,8 +24,12 @@ SENT, STORE, PROCESS = "sent", "store", "process"
 """The options of a hook that captures: the event's time, the store beside which it is noted, and the client."""
 HOME = "home"
 """The option for each variable of such a hook that names a home folder. The holder may have another environment."""
+ENVIRONMENT = "environment"
+"""The option with such a hook's ``capture_environment``."""
+PRINCIPAL = "memoradb memory hook"
+"""The name under which captured turns are written."""
 SAID, NOTHING_SAID = b"+", b"-"
-"""The second byte: whether the event has something to capture. The text follows."""
+"""The second byte: whether the hook is to start a process that captures the event. The text follows."""
 FAILURE_SIGNS = (b"rror", b"RROR", b"ERR!", b"xception", b"FAIL", b"atal", b"FATAL", b"panic", b"undefined: ")
 FAILURE_SIGNS += (b"ECONN", b"ENOENT", b"EACCES", b"EADDR", b"EPERM", b"Segmentation fault", b"command not found")
 """Parts of the errors that ``reminding.prompts`` looks up. Output without any of them counts as a success."""

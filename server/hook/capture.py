@@ -61,7 +61,7 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     ended = _ended(read or held, event, sent)
     if held and ended and not event.is_broken_off:  # a turn that was only silent still needs its prompt
         waiting.end(ended[-1], sent)
-    has_just_ended = not (event.loses_context or event.is_broken_off) and event.name.lower() != "sessionend"
+    has_just_ended = not (event.loses_context or event.is_broken_off or event.ends_session)
     wanted = _in_scope(ended, event)
     session.is_late, session.is_delegated = event.is_noted, event.is_delegated
     session.has_earlier_turns = bool(read) and not event.records

@@ -45,7 +45,8 @@ def as_text(event: Event, sent: datetime) -> str:
     fields = {name: getattr(event, name) for name in _Note.__struct_fields__}
     if (place := place_of(event.folder)).is_repository:
         fields["checkout"] = place.projects[-1]
-    return msgspec.json.encode(fields | {"sent": sent}).decode()
+    # As text, since freezegun replaces the class of times in a program that it tests, which may be the holder.
+    return msgspec.json.encode(fields | {"sent": sent.isoformat()}).decode()
 
 
 def from_text(text: str) -> tuple[Event, datetime] | None:
@@ -85,7 +86,9 @@ def open_turn(event: Event, store: str) -> None:
 def drop_excluded(store: str, client: str, scope: Scope | None) -> None:
     """Remove the notes of a client's sessions that are no longer to be captured. Without a scope, that is all."""
     folder = HookFolder(store)
-    notes = {name: folder.read(name).partition("\n")[2] for name in (*folder.ended(), *folder.missed())}
+    notes = {
+        name: folder.read(name).partition("\n")[2] for name in (*folder.queued(), *folder.ended(), *folder.missed())
+    }
     for name in folder.open_turns():
         if turn := read_turn(folder, name):
             notes[name + OPEN] = turn.note

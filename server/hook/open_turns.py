@@ -7,8 +7,9 @@ so it imports little and parses no JSON.
 
 import os
 import time
+import zlib
 
-from memoradb.core.hook_folder import ENDED, OPEN, HookFolder
+from memoradb.core.hook_folder import CAPTURE_SECONDS, ENDED, OPEN, QUEUED, HookFolder
 
 SILENT_SECONDS = 600
 """Time without a new record after which a turn counts as ended. Claude Code lets no command run longer."""
@@ -67,17 +68,43 @@ def drop_turn(folder: HookFolder, event: bytes) -> None:
 
 
 def end_broken_turns(folder: HookFolder, url: str, event: bytes = b"") -> bool:
-    """Queue the turns that have broken off for capture, and return whether there were any.
+    """Note for capture the turns that have broken off or that a holder has left, and return whether there were any.
 
     The session of ``event`` is spared: it goes on, and its next turn may take the last one off the record.
     """
-    has_ended = False
+    has_ended = _end_abandoned(folder)
     for name in folder.open_turns():
         if (turn := read_turn(folder, name)) is None:
             folder.remove(name + OPEN)
         elif turn.url == url and not turn.is_named_in(event):
             has_ended |= _end_if_broken(folder, name, turn)
     return has_ended
+
+
+def _end_abandoned(folder: HookFolder) -> bool:
+    """Hand over the queued turns of a holder that has ended, or that is stuck. Return whether there were any."""
+    has_ended = False
+    for name in folder.queued():
+        holder, _, note = folder.read(name).partition("\n")
+        if holder == holder_id(folder) and folder.age(name) <= CAPTURE_SECONDS:
+            continue
+        if not note:  # it is damaged, or has just been captured
+            folder.remove(name)
+        elif folder.write(name.removesuffix(QUEUED) + ENDED, f"\n{note}"):
+            folder.remove(name)
+            has_ended = True
+    return has_ended
+
+
+def holder_id(folder: HookFolder) -> str:
+    """Identify the present opening of a store. Its lock file has a secret that is new each time."""
+    from memoradb.core.lock_file import read_holder  # most runs of the hook find no queued turn
+
+    try:
+        text = read_holder(os.path.join(folder.store, "lock")) or ""
+    except OSError:
+        text = ""
+    return f"{zlib.crc32(text.encode()):08x}"
 
 
 def _end_if_broken(folder: HookFolder, name: str, turn: OpenTurn) -> bool:

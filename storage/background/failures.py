@@ -28,6 +28,7 @@ Task: TypeAlias = Literal[
     "memory_retention",
     "embedding",
     "distilling",
+    "capture",
     "sync",
     "backup",
 ]
@@ -58,6 +59,7 @@ _REPORTS: Final[dict[Task, _Report]] = {
     "memory_retention": _Report("Deleting old memories failed and will be retried", "memoradb.memory.retention"),
     "embedding": _Report("The embedder failed and will be retried", "memoradb.memory.embed.upkeep", True),
     "distilling": _Report("Distilling failed and will be retried", "memoradb.memory.distilling.worker", True),
+    "capture": _Report("Capturing a turn failed and will be retried", "memoradb.server"),
     "sync": _Report("Sync failed, and is retried", "memoradb.sync", True),
     "backup": _Report("The backup failed, and is retried", "memoradb.backup", True),
 }

@@ -10,6 +10,7 @@ from memoradb.assistants.hook import command
 from memoradb.memory.reminding.asking import AT_START
 from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at
+from tests.assistants.captures import await_captures
 from tests.cli.command import memoradb as cli
 from tests.repositories import a_repository, git
 
@@ -30,6 +31,7 @@ class Client:
         ran = cli(
             "memory", "hook", "--data", self.home.store, "--capture", *self.flags, stdin=json.dumps(event | fields)
         )
+        await_captures(self.home.store)
         self.told = value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
         return "\n".join(line for line in self.told.split("\n") if line != AT_START)
 

@@ -24,6 +24,7 @@ from memoradb.server.endpoint import Endpoint
 from memoradb.server.hook.events import parse, value_at
 from memoradb.server.mcp.app import make_server
 from memoradb.server.mcp.relay import Client
+from tests.assistants.captures import await_captures
 from tests.cli.command import memoradb as cli
 from tests.repositories import a_repository
 from tests.server.mcp.talking import call, talk
@@ -140,6 +141,7 @@ class Session:
     def send(self, event: dict) -> str:
         """Run the hook. For Claude Code, return what it adds to the model's context."""
         output = self.desk.run("hook", *self.options, stdin=json.dumps(event))
+        await_captures(self.desk.db.path)
         return value_at(json.loads(output or "{}"), "hookSpecificOutput.additionalContext") or ""
 
     def write(self, *records: dict) -> None:

@@ -10,6 +10,7 @@ import memoradb
 from memoradb.assistants.hook import command
 from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
+from tests.assistants.captures import await_captures
 from tests.cli.command import memoradb as cli
 
 MARKER = "quokka"
@@ -23,7 +24,9 @@ class Home:
         self.db.memory.store("Ada likes tea.")
 
     def hook(self, **event):
-        return cli("memory", "hook", "--data", str(self.store), "--capture", stdin=json.dumps(event)).output
+        ran = cli("memory", "hook", "--data", str(self.store), "--capture", stdin=json.dumps(event))
+        await_captures(self.store)
+        return ran.output
 
     def run(self, *arguments):
         ran = cli("memory", *map(str, arguments), "--data", str(self.store))

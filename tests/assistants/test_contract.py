@@ -28,6 +28,7 @@ from memoradb.server.hook.notes import open_turn
 from tests.cli.command import memoradb as cli
 from tests.repositories import a_repository, git
 
+from .captures import await_captures
 from .dialects import DIALECTS, usual_event
 from .installing import install
 
@@ -62,6 +63,7 @@ class Machine:
         stdin, delivered = io.TextIOWrapper(io.BytesIO(json.dumps(event).encode())), []
         with patch.object(sys, "stdin", stdin), patch.object(command, "_deliver", delivered.append):
             command.run(self.store, True, list(options))
+        await_captures(self.store)
         return b"".join(delivered).decode()
 
     def start_another(self, is_later=False):

@@ -21,6 +21,7 @@ from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
+from tests.assistants.captures import await_captures
 from tests.assistants.prompts import ASKED, CLAUDE, FACT, captured, transcript
 from tests.cli.command import memoradb as cli
 from tests.waiting import eventually
@@ -52,6 +53,7 @@ def hook(store, database, monkeypatch):
     def run(event, *flags):
         ran = cli("memory", "hook", "--data", store, *flags, stdin=event if type(event) is str else json.dumps(event))
         assert ran.exit_code == 0
+        await_captures(store)
         return ran.output
 
     return run

@@ -54,6 +54,13 @@ class Captured(NamedTuple):
     known: int
 
 
+class _Progress(NamedTuple):
+    """The last stored turn of a session, at which the next reading begins."""
+
+    turn: str = ""
+    offset_bytes: int = 0
+
+
 class _Entry(NamedTuple):
     """A message that is ready to be stored."""
 
@@ -79,6 +86,35 @@ class _Keyed(NamedTuple):
     turn: Turn
     keys: list[_Keys]
     notices: list[_Keys]
+
+
+def _session_id(session: str, space: str | None) -> str:
+    return session_in(f"{CAPTURED}:{session}", space)
+
+
+def _progress_of(database: HasMemory, session_id: str) -> _Progress | None:
+    """Return how far a session is read, or None if nothing of it is stored."""
+    rows = database.execute(_PROGRESS, {"session": session_id}).rows
+    if not rows:
+        return None
+    turn, offset = rows[0]
+    return _Progress(turn, offset) if turn and isinstance(offset, int) else _Progress()
+
+
+def unread_bytes(database: HasMemory, session: str, space: str | None, path: str) -> int | None:
+    """Return the size of a transcript from its last stored turn on, or None if nothing of the session is stored.
+
+    ``Capture.unread`` reads more if it then finds that the transcript was rewritten or rewound.
+
+    Raises:
+        OSError: the file cannot be read.
+    """
+    path = os.path.expanduser(path)
+    if not os.path.isfile(path) or (progress := _progress_of(database, _session_id(session, space))) is None:
+        return None
+    with open(path, "rb") as file:
+        size = file.seek(0, os.SEEK_END)
+    return size - progress.offset_bytes if progress.offset_bytes < size else size
 
 
 def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
@@ -130,7 +166,7 @@ class Capture:
         self, database: HasMemory, session: str, folder: str = "", space: str | None = None, is_here: bool = True
     ) -> None:
         self._database, self._folder, self._space, self._is_here = database, folder, space, is_here
-        self._name, self._session = session, session_in(f"{CAPTURED}:{session}", space)
+        self._name, self._session = session, _session_id(session, space)
         self._place_of = cache(place_of)
         self._damaged: list[int] = []
         self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
@@ -152,8 +188,7 @@ class Capture:
         """Number of messages of turns that are off the record."""
         self.too_old = 0
         """Number of new messages that a rule of retention has kept out."""
-        rows = database.execute(_PROGRESS, {"session": self._session}).rows
-        self._turn, self._offset_bytes = rows[0] if rows else (None, None)
+        self._progress = _progress_of(database, self._session) or _Progress()
         self._continued: str | None = None
         """The transcript, if it is not read from its start."""
         self._began_in = Place()
@@ -161,8 +196,8 @@ class Capture:
 
     def unread(self, path: str) -> list[Turn]:
         """Return a transcript's turns from the last one that was stored, or all if it was rewritten or rewound."""
-        offset = self._offset_bytes if isinstance(self._offset_bytes, int) else 0
-        is_continued = offset and self._turn and first_turn(path, offset).id == self._turn
+        turn, offset = self._progress
+        is_continued = offset and first_turn(path, offset).id == turn
         self._continued = path if is_continued else None
         if is_continued:
             self._began_in = self._place(first_turn(path))

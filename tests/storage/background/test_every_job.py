@@ -19,6 +19,9 @@ from memoradb.backup.follower import Follower
 from memoradb.core.clock import ManualClock, monotonic
 from memoradb.memory.operations.health import health
 from memoradb.memory.upgrading import clear_record
+from memoradb.server.core import core_of
+from memoradb.server.hook.capture_queue import CaptureQueue
+from memoradb.server.hook.events import parse
 from memoradb.storage.background.failures import Task
 from tests.waiting import PATIENCE_SECONDS
 
@@ -48,6 +51,8 @@ def busy_database(folder, **options):
     clear_record(storage)
     backend.resume_upgrades()
     backend.memory_layer().distiller.start()
+    (transcript := folder / "session.jsonl").write_text('{"type": "user", "message": {"content": "Count the geese"}}')
+    CaptureQueue(core_of(db)).add(parse(b"")._replace(session="s", transcript=str(transcript), store=db.path))
     job_of(db, "memory_retention").wake()
     storage.reclaimer.job.wake()
     storage.checkpointer.hurry()

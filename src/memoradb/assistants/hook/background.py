@@ -22,6 +22,7 @@ from memoradb.core.hook_folder import CLOSED, UNSTARTED, HookFolder
 from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
 from memoradb.core.version import peer_problem
+from memoradb.server.hook import PRINCIPAL
 from memoradb.server.hook.events import parse
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of, is_member
@@ -39,7 +40,7 @@ FIRST_HOOK_SECONDS: Final = 10.0
 
 def main(store: str) -> None:
     """Capture the event on standard input, or read the followed files if it asks for that. Then hold the store."""
-    PROGRAM.set("memoradb memory hook")
+    PROGRAM.set(PRINCIPAL)
     given = sys.stdin.buffer.read()
     event = parse(given)
     if (holder := holder_of(store)) and peer_problem(holder.version):

@@ -11,6 +11,7 @@ from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.server.hook import (
     DELIVERY_MS,
+    ENVIRONMENT,
     FAILURE_SIGNS,
     FAULT,
     HOME,
@@ -29,6 +30,7 @@ from memoradb.server.hook import (
     UNABLE,
     WRITE,
 )
+from memoradb.server.hook.environment import capture_environment
 from memoradb.server.hook.open_turns import client_process, drop_turn, end_broken_turns
 from memoradb.sharing.knock import Receipt, has_other_version, knock
 from memoradb.sharing.store import directory, is_switched_off
@@ -123,6 +125,7 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
             store = _absolute(data)
             if capture:
                 options += [(SENT, str(time.time())), (STORE, store), (PROCESS, client_process())]
+                options.append((ENVIRONMENT, capture_environment()))
                 options += [(HOME, f"{name}={os.environ[name]}") for name in os.environ if name.endswith("HOME")]
             began = time.monotonic()
             deadline = _longer_deadline(began, START_FACTOR) if _is_start(event) else 0.0

@@ -10,6 +10,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.text_files import decode_leniently, encoding_of
 
 TEXT_TYPES: Final = (None, "text", "input_text", "output_text")
@@ -28,6 +29,7 @@ def read_records(path: str, on_damaged: Callable[[int], None], offset: int) -> I
             lines = io.BytesIO(decode_leniently(file.read()).encode())
         lines.seek(offset)
         for number, raw in enumerate(lines, 1):
+            check_cancelled()  # in the holder, this is where the reading stands back for a reminder
             line = decode_leniently(raw).strip()
             record = json_object(line + lines.read().decode(errors="replace") if not offset and line == "{" else line)
             if not record and line not in ("", "{}"):
