@@ -23,6 +23,7 @@ CHATS, SESSIONS = ("locomo", "beam"), ("entire", "packmind")
 PARTS = {
     "latency": ("The hook's wall time", ()),
     "first-hook": ("The first hook on a store that nobody holds", ("entire",)),
+    "capturing": ("Capturing a turn", ()),
     "terminal": ("The command line's wall time", ()),
     "silence": ("Reminders and silence, without a model", CHATS),
     "answers": ("Recall of answers in captured sessions", SESSIONS),

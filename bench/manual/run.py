@@ -206,6 +206,13 @@ def starts(kept: str) -> Table:
     )
 
 
+def capture() -> Table:
+    """Measure the capture of a turn in all its processes."""
+    rows = _rows_of("assistants-capturing", ["assistants", "--only", "capturing"])
+    table = [[name, row["measured"], row["reference"], row["reference_name"]] for name, row in rows.items()]
+    return [["", "MemoraDB, ms", "Reference, ms", "The reference is"], *reversed(table)]
+
+
 def years(kept: str) -> Table:
     """Measure the daily jobs and the chores on a large store and a small one."""
     rows = _rows_of("years", ["years", "--beam", clone("beam"), "--stores", kept])
@@ -253,6 +260,7 @@ def main() -> None:
     measures = {
         "starts": lambda: starts(options.stores),
         "busy": busy.table,
+        "capture": capture,
         "years": lambda: years(options.stores),
         "drawings": lambda: drawings(options.stores),
         "public": public,

@@ -3,13 +3,12 @@
     python -m bench years --beam CLONE [--memories 150000] [--stores DIRECTORY] [--only daily|chores]
 
 Each job runs on a store of that size, and as its reference on one of 3,000 memories. Times are processor time, without
-vectors. Daily jobs are medians of five alternating rounds, each in a new process. Chores run once. Not for Windows.
+vectors. Daily jobs are medians of five alternating rounds, each in a new process. Chores run once. Only on Linux.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
 import multiprocessing
 import os
 import statistics
@@ -20,13 +19,13 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from datetime import UTC, datetime, timedelta
 from itertools import islice
 from pathlib import Path
 from typing import Final
 
 import memoradb
-from bench.memory.sessions import HOME, Place, begin, write_transcript
+from bench.assistants.capturing import Session
+from bench.memory.sessions import Place, begin
 from bench.report import ROUNDS, Row, publish
 from bench.retrieval.stores import copied
 from memoradb.database import Database
@@ -58,17 +57,6 @@ def count_for_window(database: Database) -> None:
     database.memory.stale(all_spaces=True, limit=100)
 
 
-def capture(store: Path, turn: Turn) -> None:
-    """End a session's first turn as Claude Code does, and wait until another process has captured it."""
-    start = datetime.now(UTC) - timedelta(minutes=1)
-    transcript = write_transcript(store.parent, HOME, turn, start)
-    event = {"hook_event_name": "Stop", "session_id": transcript.stem, "transcript_path": str(transcript)}
-    hook = [*COMMAND, "memory", "hook", "--capture", "--client", "claude-code", "--data", str(store)]
-    # With this variable, the hook captures before it ends.
-    environment = os.environ | {"MEMORADB_HOOK_DEBUG": "1"}
-    subprocess.run(hook, input=json.dumps(event), text=True, check=True, capture_output=True, env=environment)
-
-
 def daily_round(store: Path, probes: Sequence[Turn]) -> dict[str, float]:
     """Time the daily jobs in this process, which must be new."""
     with copied(store) as copy:
@@ -77,14 +65,14 @@ def daily_round(store: Path, probes: Sequence[Turn]) -> dict[str, float]:
             begin(database, PLACE).remind(probes[0].prompt)
             times = defaultdict[str, list[float]](list)
             times["a new process, until its first reminder"].append(1e3 * (time.process_time() - started))
-            before = database.execute("MATCH (m:Memory) RETURN count(*)").value()
+            captured = Session(database)
+            captured.capture_ms("Let us begin.", "I am ready.")
             # All begin before the captures, so that the timed prompts pay for those writes.
             sessions = [begin(database, PLACE, is_later=True) for _ in probes]
             for session, turn in zip(sessions, probes, strict=True):
                 times["a later reminder"].append(processor_ms(session.remind, turn.prompt))
-                times["the holder's share of capturing a turn"].append(processor_ms(capture, copy, turn))
+                times["capture a later turn, all processes"].append(captured.capture_ms(*turn))
                 times["the window's counters"].append(processor_ms(count_for_window, database))
-            assert database.execute("MATCH (m:Memory) RETURN count(*)").value() != before, "nothing was captured"
     return {name: statistics.median(values) for name, values in times.items()}
 
 
