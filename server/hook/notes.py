@@ -86,9 +86,8 @@ def open_turn(event: Event, store: str) -> None:
 def drop_excluded(store: str, client: str, scope: Scope | None) -> None:
     """Remove the notes of a client's sessions that are no longer to be captured. Without a scope, that is all."""
     folder = HookFolder(store)
-    notes = {
-        name: folder.read(name).partition("\n")[2] for name in (*folder.queued(), *folder.ended(), *folder.missed())
-    }
+    waiting = (*folder.queued(), *folder.ended(), *folder.missed())
+    notes = {name: folder.read(name).partition("\n")[2] for name in waiting}
     for name in folder.open_turns():
         if turn := read_turn(folder, name):
             notes[name + OPEN] = turn.note

@@ -11,7 +11,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import memoradb
-from memoradb.assistants.hook.capture import capture
 from memoradb.server.hook.events import parse
 from tests.exchange.source_files import write_all
 
@@ -70,6 +69,8 @@ def write_transcript(name, folder):
 
 
 def write_conversations(folder):
+    from memoradb.assistants.hook.capture import capture  # where that release has it; the tests import this file too
+
     files, repository = write_all(folder / "files"), folder / "ledger"
     subprocess.run(["git", "init", "-q", "-b", "main", repository], check=True)
     subprocess.run(["git", "remote", "add", "origin", f"https://{PROJECT}.git"], cwd=repository, check=True)
