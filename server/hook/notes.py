@@ -45,7 +45,8 @@ def as_text(event: Event, sent: datetime) -> str:
     fields = {name: getattr(event, name) for name in _Note.__struct_fields__}
     if (place := place_of(event.folder)).is_repository:
         fields["checkout"] = place.projects[-1]
-    return msgspec.json.encode(fields | {"sent": sent}).decode()
+    # As text, since freezegun replaces the class of times in a program that it tests, which may be the holder.
+    return msgspec.json.encode(fields | {"sent": sent.isoformat()}).decode()
 
 
 def from_text(text: str) -> tuple[Event, datetime] | None:
@@ -57,6 +58,11 @@ def from_text(text: str) -> tuple[Event, datetime] | None:
     except msgspec.DecodeError, ValueError:
         return None
     return parse(b"")._replace(**msgspec.structs.asdict(note), is_noted=True, is_broken_off=bool(ended)), sent
+
+
+def read_note(folder: HookFolder, name: str) -> tuple[Event, datetime] | None:
+    """Return the event in a file that has it after the first line, and when it was sent."""
+    return from_text(folder.read(name).partition("\n")[2])
 
 
 def open_turn(event: Event, store: str) -> None:
@@ -80,7 +86,8 @@ def open_turn(event: Event, store: str) -> None:
 def drop_excluded(store: str, client: str, scope: Scope | None) -> None:
     """Remove the notes of a client's sessions that are no longer to be captured. Without a scope, that is all."""
     folder = HookFolder(store)
-    notes = {name: folder.read(name).partition("\n")[2] for name in (*folder.ended(), *folder.missed())}
+    waiting = (*folder.queued(), *folder.ended(), *folder.missed())
+    notes = {name: folder.read(name).partition("\n")[2] for name in waiting}
     for name in folder.open_turns():
         if turn := read_turn(folder, name):
             notes[name + OPEN] = turn.note

@@ -13,14 +13,15 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import background, command
-from memoradb.assistants.hook.capture import capture
 from memoradb.core.model_marks import FOLDER_PREFIX, OPENING
 from memoradb.exchange.transcripts import read_turns
+from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
+from tests.assistants.captures import await_captures
 from tests.assistants.prompts import ASKED, CLAUDE, FACT, captured, transcript
 from tests.cli.command import memoradb as cli
 from tests.waiting import eventually
@@ -52,6 +53,7 @@ def hook(store, database, monkeypatch):
     def run(event, *flags):
         ran = cli("memory", "hook", "--data", store, *flags, stdin=event if type(event) is str else json.dumps(event))
         assert ran.exit_code == 0
+        await_captures(store)
         return ran.output
 
     return run
