@@ -8,10 +8,9 @@ from tests.cli.command import memoradb
 SHORTEST = """\
 store tea | store-all '{{"content":"tea"}}' | recall tea | similar tea | context tea | update {a} coffee | forget {a}
 undo {last} | recent | concepts tea | explore tea | statistics | facts | merge {a} {b} | pin {a} | lock {a}
-repeats {last} | recent | concepts tea | explore tea | statistics | facts | merge {a} {b} | pin {a} | lock {a}
 revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {asked} | record-questions false | activity
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
-decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
+decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale | repeats {last}
 retention | apply-retention
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | learn | projects | rename-project books novels | move {a} --everywhere
