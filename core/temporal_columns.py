@@ -29,12 +29,13 @@ from numpy.typing import NDArray
 
 from .calendar import DAY_MAX, DAY_MIN, DAY_NS, DAY_SECONDS, OFFSET_MAX, SECOND_NS
 from .calendar import zone as time_zone
+from .pieces import paced
 from .temporal import Date, DateTime, LocalDateTime, LocalTime, Temporal, Time, Zone
 from .values import Value
 from .zones import ZoneDictionary, offsets_at_instants
 
 if TYPE_CHECKING:
-    from .columns import BoolArray, Column, IntArray
+    from .columns import BoolArray, Column, FloatArray, IntArray
 
 
 class TemporalKind(IntEnum):
@@ -328,3 +329,11 @@ def filled(column: TemporalColumn) -> TemporalColumn:
         return column
     rows = np.where(column.mask, column.mask.argmin(), np.arange(len(column)))
     return TemporalColumn(column.kind, tuple(array.take(rows) for array in column.arrays), column.zones)
+
+
+def epoch_seconds(times: Column) -> FloatArray:
+    """Return the whole seconds since 1970 of a column's datetimes, with NaN for other values."""
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
+        return np.where(False if times.mask is None else times.mask, np.nan, times.arrays[0])
+    seconds = [at.utc_ns() // SECOND_NS if type(at) is DateTime else np.nan for at in paced(times.values())]
+    return np.array(seconds, np.float64)

@@ -9,10 +9,8 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, Column, FloatArray
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import SECOND_NS, DateTime
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.columns import BoolArray
+from memoradb.core.temporal_columns import epoch_seconds
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Direction, Element
 
@@ -46,7 +44,7 @@ class Reading:
         self.said = BitMap().union(*map(members.said, keys)) & memories
         self._slots = slots_of(memories)
         self._times = self._view.property(Element.NODE, self._slots, "at")
-        self._seconds = _seconds(self._times)
+        self._seconds = epoch_seconds(self._times)
         is_fact = self._are_facts()
         self.facts = int(is_fact.sum())
         order = np.lexsort((-self._slots, -self._seconds, ~is_fact))
@@ -104,11 +102,3 @@ def _without_markdown(text: str) -> str:
     while _ENCLOSED.search(text):
         text = _ENCLOSED.sub(r"\1\2\3\4", text)
     return " ".join(text.split())
-
-
-def _seconds(times: Column) -> FloatArray:
-    """Return the seconds since the epoch, with NaN for what is no time."""
-    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
-        return np.where(False if times.mask is None else times.mask, np.nan, times.arrays[0])
-    seconds = [at.utc_ns() // SECOND_NS if type(at) is DateTime else np.nan for at in paced(times.values())]
-    return np.array(seconds, np.float64)
