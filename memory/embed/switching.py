@@ -17,11 +17,12 @@ from memoradb.core.columns import ConstantColumn
 from memoradb.core.packed_vectors import Packed
 from memoradb.storage.view import Element
 
+from .backlog import live_slots
 from .choice import ACTIVE, DIMENSIONS, WANTED, Choice
 from .index import CURRENT, NEXT, vector_index
 from .models import Model
 from .questions import Questions
-from .upkeep import IDLE_SECONDS, Database, VectorUpkeep, live_slots, memories
+from .upkeep import IDLE_SECONDS, Database, VectorUpkeep, memories
 
 
 class ChosenUpkeep(VectorUpkeep):

@@ -2,14 +2,14 @@
 
 An embedder may be slow or fail, so writers never wait for it; a text is searchable by its words before it has a vector.
 On opening, memories without a vector from the current embedder are queued. Later ones are picked up from the change
-feed. Failed texts are retried one at a time with exponential backoff. A text that keeps failing while the embedder
-works for others is skipped until it changes or the store is opened again.
+feed, and ``backlog`` orders them. Failed texts are retried one at a time with exponential backoff. A text that keeps
+failing while the embedder works for others is skipped until it changes or the store is opened again.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -26,6 +26,7 @@ from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element, GraphView
 
 from ..model.cues import EMBEDDED, with_cues
+from .backlog import Backlog, live_slots
 from .embedder import TEXT_MAX, Embedder, Misconfigured, Outage, checked_vectors
 from .index import CURRENT, missing_vector_index
 
@@ -74,11 +75,15 @@ class VectorUpkeep:
         """Log position up to which changes have been read; None before the initial scan."""
         self._has_followed = False
         """Whether another member of the cluster did the work at the last step."""
-        self._new = BitMap64()
-        """Ids of nodes whose text needs a vector."""
+        self._new = Backlog()
+        """The nodes whose text needs a vector."""
         self._failed: dict[int, int] = {}
         """Node ids to retry singly when nothing is new, and how often each has failed while the embedder worked."""
         self._skipped: set[int] = set()
+        self._interrupted = BitMap64()
+        """Those of ``_failed`` that failed while the embedder did not work. They return to ``_new`` when it does."""
+        self._returned = BitMap64()
+        """Those that have returned. None does so twice, since its own text may be what stops the embedder."""
         self._probes = 0
         self._awaits_commit = False
         """Whether a commit should wake the job."""
@@ -104,20 +109,20 @@ class VectorUpkeep:
         """Embed and commit some texts. Return the seconds to wait at most afterwards, or None to wait for a commit."""
         if not self._database.storage.leads:
             self._position, self._has_followed = self._database.storage.position, True
-            self._new, self._failed, self._skipped = BitMap64(), {}, set()
+            self._new, self._failed, self._skipped = Backlog(), {}, set()
             return None
         if self._has_followed:  # find out what the previous leader left undone
             self._position, self._has_followed = None, False
         self._follow()
-        waiting, count = (self._new, COMMITTED_MAX) if self._new else (self._failed, 1)
-        ids = list(islice(waiting, count))
+        view = self._database.storage.snapshot()
+        ids = self._new.first(view, COMMITTED_MAX)
+        for id in ids:  # a changed text starts afresh
+            self._skipped.discard(id)
+            self._failed.pop(id, None)
+        ids = ids or list(islice(self._failed, 1))
         if not ids:
             return None
-        if waiting is self._new:  # a changed text starts afresh
-            self._skipped.difference_update(ids)
-            for id in ids:
-                self._failed.pop(id, None)
-        texts = _texts(self._database.storage.snapshot(), ids)
+        texts = _texts(view, ids)
         vectors: dict[int, Packed] = {}
         done, pause, works, deadline = 0, 0.0, True, monotonic() + GATHER_SECONDS
         while batch := ids[done : done + BATCH]:
@@ -137,7 +142,16 @@ class VectorUpkeep:
         self._take(ids[:done])
         if works:
             self.job.succeeded()
+            self._resume()
         return pause
+
+    def _resume(self) -> None:
+        """Give back their places to the nodes that met an outage, which were the most valuable ones."""
+        ids = [id for id in self._interrupted - self._returned if id in self._failed]
+        self._take(ids)
+        self._new.add(BitMap64(ids), are_fresh=False)
+        self._returned.update(ids)
+        self._interrupted.clear()
 
     def _works(self, error: Exception) -> bool:
         """Return whether the embedder works for another text after an error, which was then caused by the texts."""
@@ -165,12 +179,13 @@ class VectorUpkeep:
     def _requeue(self, ids: list[int]) -> None:
         for id in ids:
             self._failed[id] = self._failed.pop(id, 0)
-            self._new.discard(id)
+        self._new.discard(ids)
 
     def _fail(self, ids: list[int], error: Exception) -> float:
         """Queue nodes for a retry, and return the seconds to wait."""
         attempts = self.job.failed(error).attempts
         self._requeue(ids)
+        self._interrupted.update(ids)
         asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, Outage) else 0
         return service_pause_seconds(attempts, asked, *self._policy.retry_seconds)
 
@@ -207,9 +222,9 @@ class VectorUpkeep:
                     transaction.view.create_index(index)
                     transaction.commit()
 
-    def _take(self, ids: Iterable[int]) -> None:
+    def _take(self, ids: list[int]) -> None:
+        self._new.discard(ids)
         for id in ids:
-            self._new.discard(id)
             self._failed.pop(id, None)
 
     def _follow(self) -> None:
@@ -241,15 +256,19 @@ class VectorUpkeep:
                     is_done &= _have_length(view, slots, place.vector, dimensions)
                 slots = slots[~is_done]
             ids = view.ids(Element.NODE, slots).tolist()
-            self._new.update([id for id in ids if id not in self._failed and id not in self._skipped])
+            untried = [id for id in ids if id not in self._failed and id not in self._skipped]
+            self._new.add(BitMap64(untried), are_fresh=False)
 
     def _queue(self, changeset: Changeset) -> None:
+        written = BitMap64()
         for new in changeset.new_nodes:
             if "content" in new.properties:
-                self._new.add_range(new.first_id, new.first_id + new.count)
+                written.add_range(new.first_id, new.first_id + new.count)
         for put in changeset.properties:
             if put.key in EMBEDDED and put.element is Element.NODE:
-                self._new.update(put.ids.tolist())
+                written.update(put.ids.tolist())
+        # One call of the embedder takes these, so they delay the next fresh memory no more than the backlog does.
+        self._new.add(written, are_fresh=len(written) <= BATCH)
 
     def start(self) -> None:
         """Embed in the background from now on."""
@@ -284,13 +303,6 @@ def memories(view: GraphView) -> Iterator[IntArray]:
     """Yield the slots of all memories, in batches."""
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
     return (slots[start : start + _SCANNED] for start in range(0, len(slots), _SCANNED))
-
-
-def live_slots(view: GraphView, ids: list[int]) -> IntArray:
-    """Return the slots of those nodes that exist and are memories."""
-    slots = view.slots_of_ids(Element.NODE, np.array(ids, np.int64))
-    slots = slots[slots >= 0]
-    return slots[view.has_label(slots, "Memory")]
 
 
 def _have_length(view: GraphView, slots: IntArray, key: str, dimensions: int) -> BoolArray:

@@ -68,6 +68,13 @@ def test_it_names_the_model_that_would_find_more(monkeypatch, model, unread, adv
     assert told.endswith(advice) if advice else told is None
 
 
+def test_it_counts_the_memories_that_wait_for_the_model(monkeypatch):
+    monkeypatch.setattr(doctor, "MODEL_SECONDS", 0)
+    opener = MagicMock()
+    opener().__enter__().memory.run.return_value = Progress("a", "a", ready=False, waiting=1_200)
+    assert "yet to embed: 1,200." in doctor._model_advice(opener, "/store")
+
+
 def test_without_an_installation_it_says_how_to_make_one(home):
     assert "No assistant is set up. Run `memoradb install`" in checked(1)
     put(home / ".cursor/mcp.json", "{ invalid, but not ours")

@@ -2,16 +2,20 @@
 
 import json
 import subprocess
+import threading
 from urllib.parse import urlencode
 
 from playwright.sync_api import expect
 
 from memoradb.core.hook_folder import FAILED, HookFolder
+from memoradb.memory.embed.embedder import FunctionEmbedder
+from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.owner_token import ensure_token
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
+from tests.waiting import eventually
 from tests.window import browser
 from tests.window.visitor import Visitor
 
@@ -127,6 +131,18 @@ def test_a_failed_capture_shows_above_every_view(db, window) -> None:
     page.reload()
     problem = "1 session waits to be captured. The last try failed: The disk is full."
     expect(page.get_by_role("alert")).to_have_text(problem)
+
+
+def test_the_backlog_of_vectors_shows_above_every_view(db, window) -> None:
+    db.memory.store_all([{"content": f"Note {number}"} for number in range(3)])
+    may_embed = threading.Event()
+    upkeep = VectorUpkeep(db, FunctionEmbedder(lambda texts: [[1.0, may_embed.wait()] for _ in texts]))
+    upkeep.start()
+    try:
+        eventually(lambda: upkeep.waiting)
+        expect(window().get_by_text("Memories that the model has yet to embed: 3.")).to_be_visible()
+    finally:
+        may_embed.set()
 
 
 def test_a_store_without_memories_opens_on_its_graph(db, window) -> None:

@@ -1,9 +1,9 @@
-<!-- @component What keeps the store from taking what it is told, and its time zone, above every view. -->
+<!-- @component What keeps the store from taking what it is told, its backlog of vectors and its time zone, above every view. -->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { health, readHealth } from './lib/health.svelte';
   import { store } from './lib/store.svelte';
-  import { isBrowserZone, zone } from './lib/words';
+  import { figure, isBrowserZone, zone } from './lib/words';
 
   const REFRESH_MS = 30_000;
 
@@ -17,8 +17,13 @@
 {#each health.problems as problem}
   <p role="alert">{problem}</p>
 {/each}
+{#if health.unembedded}
+  <p class="aside">
+    Memories that the model has yet to embed: {figure(health.unembedded)}. Recall finds them by their words.
+  </p>
+{/if}
 {#if store.about && !isBrowserZone()}
-  <p class="zone">Times are in the database’s zone, {zone()}.</p>
+  <p class="aside">Times are in the database’s zone, {zone()}.</p>
 {/if}
 
 <style>
@@ -28,7 +33,7 @@
     background: var(--marker-soft);
     border-bottom: 1px solid var(--line);
   }
-  .zone {
+  .aside {
     padding-block: 3px;
     font-size: 12px;
     color: var(--soft);

@@ -74,7 +74,7 @@ class Health(NamedTuple):
     captures: bool
     hook_called: datetime | None
     advice: str | None = None
-    """Which embedding model would find more."""
+    """How many memories wait for the embedding model, or which model would find more."""
     warning: str | None = None
     """What may fail in the assistant, and cannot be tried from a terminal."""
     last_captured: datetime | None = None
@@ -339,7 +339,7 @@ def _last_calls(
 
 
 def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) -> str | None:
-    """Say which embedding model would find more, if one would. ``store`` is None for that of a server."""
+    """Say how many memories wait for the model, or which model would find more. ``store`` is None for a server's."""
     from memoradb.memory.operations.embedding import embedder
 
     try:
@@ -363,6 +363,8 @@ def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) ->
         folder = re.sub("@[0-9a-f]{12}.*", "", progress.wanted or "")
         problem = "The model runs without the length or prompts that sentence-transformers saved in its folder."
         return f"{problem} {choose(folder)} Repeat any prefixes that you gave."
+    if progress.waiting:
+        return f"Memories that the model has yet to embed: {progress.waiting:,}. Recall finds them by their words."
     if progress.unread < UNREAD_MAX:
         return None
     problem = f"The model cannot read the script of {progress.unread:.0%} of the latest memories."

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
@@ -14,7 +14,7 @@ import click
 from memoradb.assistants.install.choices import Installation
 from memoradb.backup.keys import read_key
 from memoradb.core.capture_scope import Scope
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.core.text_files import check_encoding
 from memoradb.exchange import formats, history, importing, note_files, recognising, sealed
@@ -22,6 +22,8 @@ from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
 from memoradb.exchange.origin import read_again
 from memoradb.exchange.report import EXAMPLES_MAX, Report
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.embedding import embedder
 
 from .memory_output import same_store, say
 from .memory_preview import show_preview
@@ -127,7 +129,17 @@ def command(
             raise click.ClickException(str(error)) from None
         finally:  # an interrupted import keeps what it has stored
             _show(reading.report, form)
+        if form != "json" and reading.report.memories["added"] and not dry_run:
+            _tell_of_vectors(db)
     raise SystemExit(reading.report.exit_status)
+
+
+def _tell_of_vectors(db: HasMemory) -> None:
+    """Say that the new memories wait for the store's model, if it has one. It may not have counted them yet."""
+    with suppress(MemoraDBError):  # a server may refuse this token
+        if db.memory.run(embedder, {}).active:
+            say("Recall finds them by their words until the model has embedded them.")
+            say(f"To see how many wait: memoradb memory reembed{same_store()}")
 
 
 def _readable(path: Path, key_file: str | None) -> AbstractContextManager[Path]:

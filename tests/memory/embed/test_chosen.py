@@ -58,15 +58,23 @@ def test_later_holders_recall_by_meaning_and_stay_silent_otherwise(tmp_path, ser
         assert not known(db)
 
 
+def test_an_import_says_that_its_memories_wait_for_the_model(tmp_path, served):
+    for name in ("dogs", "cats"):
+        (tmp_path / f"{name}.md").write_text(f"The {name} sleep.")
+    assert "reembed" not in run(tmp_path / "store", "import", str(tmp_path / "dogs.md"))
+    run(tmp_path / "store", "reembed", "a", "--endpoint", served.url)
+    assert "how many wait: memoradb memory reembed" in run(tmp_path / "store", "import", str(tmp_path / "cats.md"))
+
+
 @pytest.mark.parametrize("ending", ["resumed", "cancelled", "unmoved"])
 def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending, monkeypatch):
     with memoradb.open(tmp_path) as db:
-        first, *_ = db.memory.store_all([{"content": f"text {number}"} for number in range(33)])
+        *_, newest = db.memory.store_all([{"content": f"text {number}"} for number in range(33)])
         run(tmp_path, "reembed", "a", "--endpoint", served.url)
-        served.refuse = lambda model, input: model == "bb" and "text 32" in input and 429
+        served.refuse = lambda model, input: model == "bb" and "text 0" in input and 429
         assert "429" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
         eventually(lambda: db.execute("MATCH (m:Memory) RETURN count(m.next_embedding) = 32").value())
-        db.memory.update(first.id, "a dog barks")
+        db.memory.update(newest.id, "a dog barks")
         eventually(lambda: db.execute("MATCH (m:Memory) RETURN count(m.embedder) = 33").value())
         assert known(db) == ["a dog barks"]
     served.refuse, served.requests = served.refuse if ending == "cancelled" else lambda **_: None, []
