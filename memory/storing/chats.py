@@ -10,11 +10,11 @@ otherwise that its user has said the same again.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from difflib import SequenceMatcher
 from hashlib import blake2b
 from itertools import chain
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from memoradb.core.calendar import SECOND_NS
 from memoradb.core.errors import ArgumentError
@@ -32,6 +32,7 @@ from ..model.conversation import session_in
 from ..outputs import Added
 from ..schema import possible_values
 from ..text.chat_messages import Said
+from ..text.off_record import Line, is_off_record
 from ..text.redacting import HIDDEN, Redaction, has_private, without_private
 from ..text.secrets import for_key, stored_forms
 from .items import store_items
@@ -47,6 +48,8 @@ LONG: Final = 24
 """The fewest characters of a user's message that is more than a stock reply."""
 RETRY_NS: Final = 3_600 * SECOND_NS
 """How long a single turn that comes again counts as a retry."""
+ORDINARY_MAX: Final = 1 << 16
+"""The entries of ``_Ordinary``, of about 130 bytes each, beyond which it starts empty again."""
 _UNKNOWN: Final = "-"
 """In a log, the place of a reply that another store was given."""
 
@@ -57,36 +60,48 @@ _WRITE: Final = """\
 UNWIND $pages AS page MERGE (l:MessageLog {id: $id, page: page[0]}) SET l.digests = page[1], l.space = $space"""
 
 
+class _Ordinary(dict[int, str]):
+    """The digests of messages with nothing to mask, cut or leave out, by a hash of each with its log.
+
+    It spares the examination of a history that is passed again. An entry follows from the message alone, so no edit,
+    rollback or other writer outdates it, and only the log tells what is new. It holds no text. A message with a secret
+    is examined in every call, since a later one may repeat that secret. Racing callers need no lock.
+    """
+
+
+class _Examined(NamedTuple):
+    """The messages of a call. A *position* counts all of them, and a *place* those that are not wholly private."""
+
+    spoken: list[tuple[Said, str, int]]
+    """By place, each with its masked text and its number of secrets."""
+    digests: list[str]
+    """By place."""
+    positions: list[int]
+    """By place."""
+    whole: dict[int, str]
+    """By place, the masked messages with the memory's own text, which 0.6.0 stored too."""
+    lines: list[Line]
+    """By position, what tells whether a turn is off the record."""
+
+
 def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Mapping[str, Any]) -> Added:
     """Store the new messages in the caller's transaction. ``shared`` has the inputs of ``store`` for all of them."""
     view, space = call.context.view, shared["space"]
     redaction = Redaction(call.rows(HIDDEN, space=space) if "hidden" in view.property_keys() else ())
     log = log_id(session, space or None)
-    spoken: list[tuple[Said, str, int]] = []
-    passed: list[str] = []
-    positions: list[int] = []
-    whole: dict[int, str] = {}  # by place, the messages with the memory's own text, which 0.6.0 stored too
-    screened = list(messages)
-    for position, message in enumerate(checked(messages)):
-        if public := without_private(message.text).strip():
-            text = spoken_part(public)
-            if text != public:
-                whole[len(spoken)] = redaction.masked(public)[0]
-            if not has_private(message.text):
-                screened[position] = message._replace(text=text)
-            positions.append(position)
-            spoken.append((message, *redaction.masked(text)))
-            passed.append(_digest_of(log, message._replace(text=text or public)))
+    spoken, passed, positions, whole, lines = _examine(call, messages, log, redaction)
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
     stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
     earlier = {place: _digest_of(log, spoken[place][0]) for place in whole}
     _recognise_earlier(log, stored, passed, [message for message, _, _ in spoken], earlier)
+
+    def forms_of(place: int) -> list[str]:
+        texts = (spoken[place][1], whole[place]) if place in whole else (spoken[place][1],)
+        return [form for text in texts for form in stored_forms(redaction.storable(text))]
+
     if erased:
-        forms = [[*stored_forms(redaction.storable(text))] for _, text, _ in spoken]
-        for place, text in whole.items():
-            forms[place] += stored_forms(redaction.storable(text))
-        _recognise_erased(stored, passed, forms)
+        _recognise_erased(stored, passed, forms_of)
     first = len(stored) // PAGE * PAGE if pages else 0
     places = None
     if prompt := _prompt_of_single_turn([message for message, _, _ in spoken], log, passed):
@@ -96,7 +111,7 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
         places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])
     added = Added([], len(spoken) - len(places), session_in(session, space))
     # What is off the record stays in the log as a digest, so that the history is recognised when it is passed again.
-    left_out = screen(call, screened, {positions[place] for place in places}, added.session, space)
+    left_out = screen(call, lines, {positions[place] for place in places}, added.session, space)
     off_record = {place for place, position in enumerate(positions) if position in left_out}
     hide_messages(call, space, _stored_keys(stored, passed, off_record.difference(places), min(places, default=None)))
     if not places:
@@ -139,6 +154,38 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
         pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)],
     )
     return added
+
+
+def _examine(call: Call, messages: Sequence[Said], log: str, redaction: Redaction) -> _Examined:
+    """Mask and digest the messages, and give their secrets to ``redaction``."""
+    ordinary = call.state.cache(_Ordinary) if len(messages) >= RUN_MIN else _Ordinary()  # a single turn is no history
+    if len(ordinary) > ORDINARY_MAX:
+        ordinary.clear()
+    spoken, digests, positions, whole, lines = examined = _Examined([], [], [], {}, [])
+    for position, message in enumerate(checked(messages)):
+        role, speaker, at, given = message
+        is_reply = role == "assistant"
+        key = hash((log, role, speaker, str(at), given))
+        if digest := ordinary.get(key):
+            spoken.append((message, given, 0))
+            lines.append(Line(is_reply, speaker, given, is_cleared=True))
+        elif public := without_private(given).strip():
+            text = spoken_part(public)
+            if text != public:
+                whole[len(spoken)] = redaction.masked(public)[0]
+            masked, secrets = redaction.masked(text)
+            digest = _digest_of(log, message._replace(text=text or public))
+            is_ordinary = masked == given and not secrets and not is_off_record(given, not is_reply)
+            if is_ordinary:
+                ordinary[key] = digest
+            spoken.append((message, masked, secrets))
+            lines.append(Line(is_reply, speaker, given if has_private(given) else text, is_cleared=is_ordinary))
+        else:
+            lines.append(Line(is_reply, speaker, given))
+            continue
+        digests.append(digest)
+        positions.append(position)
+    return examined
 
 
 def _prompt_of_single_turn(messages: Sequence[Said], log: str, passed: Sequence[str]) -> Said | None:
@@ -219,22 +266,22 @@ def _recognise_earlier(
                 passed[place] = untimed
 
 
-def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[Sequence[str]]) -> None:
+def _recognise_erased(stored: Sequence[str], passed: list[str], forms_of: Callable[[int], list[str]]) -> None:
     """Give its placeholder to each unknown message that has the length and a neighbour of an erased one.
 
-    ``texts`` has the forms in which each may have been stored.
+    ``forms_of`` gives the forms in which the message at a place may have been stored.
     """
     known, numbers = set(stored), dict[str, list[int]]()
     for number, digest in enumerate(stored):
         if ":" in digest:
             numbers.setdefault(digest.partition(":")[2], []).append(number)
-    for place, forms in enumerate(checked(texts)):
-        if passed[place] in known:
+    for place, digest in enumerate(checked(passed)):
+        if digest in known:
             continue
-        for number in chain.from_iterable(numbers.get(str(len(form)), ()) for form in forms):
+        for number in chain.from_iterable(numbers.get(str(len(form)), ()) for form in forms_of(place)):
             follows = number and place and stored[number - 1] == passed[place - 1]
             after = stored[number + 1 : number + 2]
-            next_forms = texts[place + 1] if place + 1 < len(texts) else ()
+            next_forms = forms_of(place + 1) if place + 1 < len(passed) else ()
             is_next_erased = any(after == [placeholder(number + 1, form)] for form in next_forms)
             if follows or (not place and (is_next_erased or after in ([], passed[1:2]))):
                 passed[place] = stored[number]

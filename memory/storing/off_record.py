@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from itertools import islice
 from typing import Final
 
 from ..activity.question_log import Period
 from ..call import Call
-from ..text.chat_messages import Said
 from ..text.off_record import (
     PREVIOUS_MARK,
     PRIVATE_MARK,
@@ -25,27 +23,24 @@ _STAND_INS: Final = {"asked": Line(False, None, PRIVATE_MARK), "answered": Line(
 """For each state of a session whose current turn is off the record, what stands for that turn's earlier messages."""
 
 
-def screen(call: Call, messages: Sequence[Said], new: set[int], session: str, space: str | None) -> set[int]:
+def screen(call: Call, lines: list[Line], new: set[int], session: str, space: str | None) -> set[int]:
     """Return the positions of the messages that are left out, given those of the ``new`` ones.
 
     Note whether the session's current turn is off the record. If that shows only now, hide its stored beginning.
     """
     state = state_of(call, session)
-    lines = [Line(message.role == "assistant", message.speaker, message.text) for message in messages]
     if state == "session" or any(line.is_reply and SESSION_MARK in line.text for line in lines):
         set_state(call, session, "session")
         hide_messages(call, space, session=session)
         _withhold_questions(call)
         return set(range(len(lines)))
-    known = [
-        position for position, line in enumerate(lines) if position not in new and without_private(line.text).strip()
-    ]
-    before = [_STAND_INS[state]] if state in _STAND_INS and not known else []
+    has_known = any(position not in new and without_private(line.text).strip() for position, line in enumerate(lines))
+    before = [_STAND_INS[state]] if state in _STAND_INS and not has_known else []
     left_out = {position - len(before) for position in off_record_in([*before, *lines])} - {-1}
     if not lines:
         return left_out
     first, *_ = turns = list(turns_in(lines))
-    if not known and not before and lines[0].is_reply and not left_out.isdisjoint(first):
+    if not has_known and not before and lines[0].is_reply and not left_out.isdisjoint(first):
         has_previous = any(PREVIOUS_MARK in lines[position].text for position in first)
         for turn in islice(latest_turns(call, session), 2 if has_previous else 1):
             hide_turn(call, space, turn)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal import DateTime, at_instant
 
 from .off_record import kept_out_by, mark_for
 
@@ -27,6 +27,10 @@ _NO_TEXT: Final = re.compile("(?:inline|file)_?data|function_?(?:call|response)|
 """The members by which Gemini tells that a part is no text. Its parts have no ``type``."""
 _TIMES: Final = ("at", "timestamp", "created_at", "createdAt", "createTime", "create_time", "time")
 """The APIs give a message no time. Programs add one under these names."""
+_MAPPINGS: Final = (dict, Mapping)
+"""The first spares most messages the slow test for an abstract class."""
+_SIMPLE: Final = frozenset(("role", "content", "name", "at"))
+"""The members of the usual message, and of each one that a client sends to the store."""
 _SHAPE: Final = 'A message looks like {"role": "user", "content": "Hello"}.'
 
 
@@ -52,7 +56,7 @@ def read_message(message: object) -> Said | None:
     Said(role='user', speaker='Ada', at=None, text='Hi')
     >>> read_message({"type": "function_call", "name": "search", "arguments": "{}"})
     """
-    role, kind, content = (_field(message, name) for name in ("role", "type", "content"))
+    role, kind, content = _fields(message, ("role", "type", "content"))
     if role is None and isinstance(kind, str) and kind != "message":
         if not isinstance(content, str) and kind not in _ROLES and not _text(message):
             return None  # an item of the Responses API, of which there are many types
@@ -89,6 +93,9 @@ def read_messages(given: Any) -> list[Said]:
         given = [given]  # pydantic's objects iterate over their fields
     found: list[Said] = []
     for number, message in enumerate(given, 1):
+        if said := _read_simple(message):
+            found.append(said)
+            continue
         try:
             said = read_message({"role": "user", "content": message} if isinstance(message, str) else message)
         except ArgumentError as error:
@@ -100,25 +107,44 @@ def read_messages(given: Any) -> list[Said]:
     return found
 
 
+def _read_simple(message: Any) -> Said | None:
+    """Read a message of the usual shape several times faster, or return None to leave it to ``read_message``."""
+    if type(message) is not dict or not _SIMPLE.issuperset(message):
+        return None
+    role, content, name, at = message.get("role"), message.get("content"), message.get("name"), message.get("at")
+    if role not in ("user", "assistant") or type(content) is not str or not (text := content.strip()):
+        return None
+    if not (name is None or type(name) is str) or not (at is None or isinstance(at, str | DateTime)):
+        return None
+    return Said(role, name or role, at or None, text)
+
+
 def mark_of_calls(message: object) -> str:
     """Return the private text that stands for a message's tool calls that forget something, if it has any."""
     calls = [message]
-    for listed in (_field(message, "tool_calls"), _field(message, "content"), _field(message, "parts")):
+    for listed in _fields(message, ("tool_calls", "content", "parts")):
         calls += listed if isinstance(listed, list | tuple) else ()
     marks = ""
     for call in calls:
-        function = next(filter(None, (_field(call, name) for name in _CALLS)), call)
+        function = next(filter(None, _fields(call, _CALLS)), call)
+        given = [value for value in _fields(function, ("arguments", "input", "args")) if value is not None]
+        if not given:
+            continue
         kind = str(_field(function, "type"))
         name = _field(function, "name") or _field(function, "toolName") or kind.partition("tool-")[2]
-        arguments = (_field(function, field) for field in ("arguments", "input", "args"))
-        given = next((value for value in arguments if value is not None), None)
-        if isinstance(name, str) and given is not None:
-            marks += mark_for(kept_out_by(name, given))
+        if isinstance(name, str):
+            marks += mark_for(kept_out_by(name, given[0]))
     return marks
 
 
 def _field(holder: Any, name: str) -> Any:
-    return holder.get(name) if isinstance(holder, Mapping) else getattr(holder, name, None)
+    return holder.get(name) if isinstance(holder, _MAPPINGS) else getattr(holder, name, None)
+
+
+def _fields(holder: Any, names: Iterable[str]) -> list[Any]:
+    if isinstance(holder, _MAPPINGS):
+        return list(map(holder.get, names))
+    return [getattr(holder, name, None) for name in names]
 
 
 def _text(part: object) -> str:
@@ -140,8 +166,7 @@ def _is_other_part(part: object) -> bool:
 
 
 def _time(message: object) -> Any:
-    times = [_field(message, name) for name in _TIMES]
-    time = next(filter(None, times), None) or _field(_field(message, "metadata"), "createdAt")
+    time = next(filter(None, _fields(message, _TIMES)), None) or _field(_field(message, "metadata"), "createdAt")
     if not isinstance(time, int | float):
         return time
     if not 0 < time < 1e14:

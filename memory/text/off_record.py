@@ -235,6 +235,8 @@ class Line(NamedTuple):
     """Whether an assistant said it."""
     speaker: str | None
     text: str
+    is_cleared: bool = False
+    """Whether ``is_off_record`` is known to be false for it. Its turn may still be left out."""
 
 
 def turns_in(lines: Sequence[Line]) -> Iterator[range]:
@@ -253,7 +255,8 @@ def requests_for_previous(lines: Sequence[Line], turn: range) -> list[int]:
     prompts = [position for position in turn if not lines[position].is_reply]
     if any(lines[position].is_reply and PREVIOUS_MARK in lines[position].text for position in turn):
         return prompts[-1:]
-    return [position for position in prompts if is_bare_request(lines[position].text)]
+    doubtful = (position for position in prompts if not lines[position].is_cleared)
+    return [position for position in doubtful if is_bare_request(lines[position].text)]
 
 
 def _taken_back(lines: Sequence[Line]) -> Iterator[int]:
@@ -274,9 +277,11 @@ def off_record_in(lines: Sequence[Line]) -> set[int]:
     """
     if any(line.is_reply and SESSION_MARK in line.text for line in lines):
         return set(range(len(lines)))
-    found = {position for position, line in enumerate(lines) if is_off_record(line.text, not line.is_reply)}
-    if found:
-        found.update(_taken_back(lines))
+    doubtful = [position for position, line in enumerate(lines) if not line.is_cleared]
+    found = {position for position in doubtful if is_off_record(lines[position].text, not lines[position].is_reply)}
+    if not found:
+        return found
+    found.update(_taken_back(lines))
     for turn in turns_in(lines):
         marked = found.intersection(turn)
         if marked and lines[turn[-1]].is_reply:

@@ -1,12 +1,14 @@
 """``add`` stores each message of a chat once, however a program passes them."""
 
 import random
+from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError
+from memoradb.memory.storing import chats
 from memoradb.memory.storing.chats import PAGE, new_places
 from tests.server.served import serve
 
@@ -98,6 +100,53 @@ def test_a_message_that_was_taken_back_does_not_return(db, how):
         db.memory.forget(id, how)
     assert len(db.memory.add(chat("I live in Rome", "Nice", "Bye")).ids) == 1
     assert not any("Rome" in memory.content for memory in db.memory.recent())
+
+
+def test_only_new_and_unusual_messages_of_a_history_are_examined(db, monkeypatch):
+    history = ["My password is hunter2!", "Noted.", *TALK]
+    db.memory.add(chat(*history))
+    examined, digest_of = [], chats._digest_of
+    monkeypatch.setattr(chats, "_digest_of", lambda log, said: examined.append(said.text) or digest_of(log, said))
+    db.memory.add(chat(*history, "Try hunter2! again", "Fine."))
+    assert examined == [history[0], "Try hunter2! again", "Fine."]
+    assert said(db)[-2] == "Try [secret] again"
+
+
+def play(db, seed):
+    """Pass a history that is edited, rolled back, removed and written to by others. Yield what each step leaves."""
+    chance, history = random.Random(seed), []
+    unusual = ("The token is ab12cd34", "Use ab12cd34", "A <private>rash</private>", "Don't remember that.", "yes")
+    for step in range(25):
+        history += [chance.choice((*unusual, *[f"Message {step} of the {role}"] * 12)) for role in ("user", "bot")]
+        ids = db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.id AS id ORDER BY id").column("id")
+        match chance.choice(("edit", "roll back", "other caller", "undo", "hide", "erase", "none")):
+            case "edit":
+                history[chance.randrange(len(history))] = chance.choice((*unusual, f"Edited at step {step}"))
+            case "roll back":
+                transaction = db.begin()
+                transaction.memory.add(chat(*history))
+                transaction.rollback()
+            case "other caller":
+                db.memory.add(chat(f"Aside {step}", "Heard."))
+            case "undo":
+                if number := db.memory.add(chat(*history)).transaction:
+                    with suppress(ArgumentError):  # a turn that is off the record stores nothing
+                        db.memory.undo(number)
+            case "hide" if ids:
+                db.memory.forget(chance.choice(ids), "hide")
+            case "erase" if ids:
+                db.memory.erase(chance.choice(ids))
+        added = db.memory.add(chat(*history))
+        yield len(added.ids), added.known, added.masked
+    yield db.execute("MATCH (m:Memory) RETURN m.content, m.key, m.status, m.excluded ORDER BY m.id").rows
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_a_history_that_was_examined_before_gives_the_same_result(db, monkeypatch, seed):
+    expected = list(play(db, seed))
+    monkeypatch.setattr(chats, "ORDINARY_MAX", -1)
+    with memoradb.open() as forgetful:
+        assert list(play(forgetful, seed)) == expected
 
 
 def test_a_call_can_be_undone(db):

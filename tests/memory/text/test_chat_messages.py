@@ -1,11 +1,13 @@
 """Messages in the shapes of OpenAI's and Anthropic's APIs."""
 
+from itertools import product
 from types import SimpleNamespace
 
 import pytest
 
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.text.chat_messages import read_message
+from memoradb.core.temporal import at_instant
+from memoradb.memory.text.chat_messages import read_message, read_messages
 
 CALL = {"id": "1", "type": "function", "function": {"name": "weather", "arguments": "{}"}}
 
@@ -40,6 +42,13 @@ def part(text, kind="text", **more):
 def test_only_what_was_said_is_read(message, text):
     said = read_message(message)
     assert (said and said.text) == text
+
+
+def test_the_usual_shape_is_read_as_any_other():
+    times = (None, "", "2026-03-01", 1_772_361_000, at_instant(0, 0))
+    for values in product(("user", "assistant", "AI", "tool"), (" Hi ", " ", None, ["Hi"]), (None, "", "Bo", 7), times):
+        message = dict(zip(("role", "content", "name", "at"), values, strict=True))
+        assert read_messages([message]) == list(filter(None, [read_message(message)]))
 
 
 @pytest.mark.parametrize("time", [1_772_361_000, 1_772_361_000.0, 1_772_361_000_000])
