@@ -10,6 +10,7 @@ import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.storing import chats
 from memoradb.memory.storing.chats import PAGE, new_places
+from tests.campaigns import seeds
 from tests.server.served import serve
 
 
@@ -141,12 +142,13 @@ def play(db, seed):
     yield db.execute("MATCH (m:Memory) RETURN m.content, m.key, m.status, m.excluded ORDER BY m.id").rows
 
 
-@pytest.mark.parametrize("seed", range(2))
-def test_a_history_that_was_examined_before_gives_the_same_result(db, monkeypatch, seed):
-    expected = list(play(db, seed))
-    monkeypatch.setattr(chats, "ORDINARY_MAX", -1)
-    with memoradb.open() as forgetful:
-        assert list(play(forgetful, seed)) == expected
+@seeds(quick=1, soak=60)
+def test_a_history_that_was_examined_before_gives_the_same_result(seeds):
+    for seed in seeds:
+        with memoradb.open() as db, memoradb.open() as forgetful, pytest.MonkeyPatch.context() as patch:
+            expected = list(play(db, seed))
+            patch.setattr(chats, "ORDINARY_MAX", -1)
+            assert list(play(forgetful, seed)) == expected, seed
 
 
 def test_a_call_can_be_undone(db):
