@@ -64,13 +64,13 @@ def enlist(
     keys: Annotated[list[str], "The keys of captured messages."],
     *,
     space: Annotated[str | None, "Their space."] = None,
-    path: Annotated[str | None, "Their file's path in the source."] = None,
+    paths: Annotated[dict[str, Any] | None, "By key, the paths of their files in the source."] = None,
     models: Annotated[dict[str, Any] | None, "By key, the models that wrote the replies."] = None,
 ) -> Imported:
     """Make captured messages those of a source, and bring back those that were removed."""
     from ..transfer.enlisting import enlist_keys
 
-    return enlist_keys(call, source, keys, space, path, models or {})
+    return enlist_keys(call, source, keys, space, paths or {}, models or {})
 
 
 @operation(writes=True, rearranges=True, is_internal=True)

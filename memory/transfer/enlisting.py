@@ -88,7 +88,12 @@ def add_entries(call: Call, members: Sequence[tuple[Any, set[str]]]) -> None:
 
 
 def enlist_keys(
-    call: Call, source: Origin, keys: Sequence[str], space: str | None, path: str | None, models: Mapping[str, Any]
+    call: Call,
+    source: Origin,
+    keys: Sequence[str],
+    space: str | None,
+    paths: Mapping[str, Any],
+    models: Mapping[str, Any],
 ) -> Imported:
     """Make stored memories those of a source. Count as added the ones that return."""
     memories: list[Any] = []
@@ -100,7 +105,7 @@ def enlist_keys(
     add_entries(call, [(memory, {source["id"]}) for memory in memories])
     rows: list[Any] = []
     for memory in memories:
-        location = {"source_id": source["id"], "path": path, "model": models.get(memory["key"])}
+        location = {"source_id": source["id"], "path": paths.get(memory["key"]), "model": models.get(memory["key"])}
         if needs_location(memory, location):
             rows.append([memory["node"], location])
     if rows:

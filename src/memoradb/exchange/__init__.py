@@ -6,6 +6,7 @@
   ``layouts`` knows which files of an export are copies or trash. ``commits`` reads a repository's history.
 - Assistants' sessions: ``transcripts`` reads their turns, with ``records``, ``typed_text``, ``tool_calls``,
   ``queued_prompts`` and ``rewinds``. ``capturing`` stores them, and ``stored_messages`` finds what to correct.
+  ``recurring`` recognises scheduled prompts, and ``unwritten`` lets an import's sessions share a commit.
   ``history`` finds them, and the assistants' memory files. ``storing_calls`` reads what a turn has stored.
 - ``json_lines`` writes and reads the lossless export, and ``sealed`` encrypts it.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.

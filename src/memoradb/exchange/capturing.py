@@ -9,15 +9,14 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
-from functools import cache
 from hashlib import blake2b
 from itertools import pairwise, zip_longest
 from pathlib import PureWindowsPath
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_of, place_without_git
+from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_without_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, Storing, as_item, session_in
 from memoradb.memory.operations.capture import capture
@@ -25,13 +24,15 @@ from memoradb.memory.operations.off_record import kept_out, leave_out
 from memoradb.memory.operations.transfer import Among, erased_among, too_old_among
 from memoradb.memory.operations.turns import erased_turns, link_turns, withhold_turns
 from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.text.contact_details import details_in
 from memoradb.memory.text.off_record import EXTENTS, Extent
-from memoradb.memory.text.redacting import HIDDEN, Redaction, without_private
+from memoradb.memory.text.redacting import Redaction, without_private
 from memoradb.memory.text.secrets import for_key, without_secrets
 
-from .recurring import Recurring
+from .recurring import Opening, Recurring
 from .stored_messages import StoredMessages
 from .transcripts import Message, Turn, first_turn, read_turns
+from .unwritten import Unwritten
 
 BATCH: Final = 500
 """Messages per transaction."""
@@ -52,6 +53,18 @@ class Captured(NamedTuple):
 
     added: int
     known: int
+
+
+class News(NamedTuple):
+    """New messages of one session, ready to be written."""
+
+    session: str
+    items: list[dict[str, Any]]
+    secrets: int
+    turn: str | None
+    """The id of the last one's turn."""
+    offset_bytes: int | None
+    """Where that turn begins in the transcript."""
 
 
 class _Entry(NamedTuple):
@@ -91,6 +104,21 @@ def hide_stored(database: HasMemory, keys: list[str], space: str | None, **optio
     database.memory.run(leave_out, {"keys": keys, "space": space, **options})
 
 
+def write_news(database: HasMemory, all_news: Sequence[News], remark: str = "", **of_stored: list[Any]) -> int:
+    """Store messages in one transaction, and return their number without those that a mark keeps out, which get no id.
+
+    ``of_stored`` are the inputs of ``capture`` that correct the last session. ``remark`` is added to the history.
+    """
+    count, secrets = sum(len(news.items) for news in all_news), sum(news.secrets for news in all_news)
+    reason = f"Messages captured: {count}. Secrets left out: {secrets}.{remark}"
+    *earlier, last = ({"session": news.session, "turn": news.turn, "offset": news.offset_bytes} for news in all_news)
+    items = [item | {"reason": reason} for news in all_news for item in news.items]
+    given = last | of_stored | {"items": items, "keep_secrets": True}
+    if earlier:
+        given["earlier"] = earlier
+    return sum(map(bool, database.memory.run(capture, given).ids))
+
+
 def worth_keeping(turn: Turn, following: Turn) -> set[int]:
     """Return the positions of what the user typed, of what they answered, and of the final replies, unless rewound.
 
@@ -124,16 +152,30 @@ def with_following(turns: list[Turn]) -> list[tuple[Turn, Turn]]:
 
 
 class Capture:
-    """Stores one session. ``folder`` is where the client works now; each turn's own folder counts if it exists."""
+    """Stores one session. ``folder`` is where the client works now; each turn's own folder counts if it exists.
+
+    With a ``batch``, the last new messages may be left in ``news``, for the caller to write with those of others.
+    """
 
     def __init__(
-        self, database: HasMemory, session: str, folder: str = "", space: str | None = None, is_here: bool = True
+        self,
+        database: HasMemory,
+        session: str,
+        folder: str = "",
+        space: str | None = None,
+        is_here: bool = True,
+        batch: Unwritten | None = None,
     ) -> None:
         self._database, self._folder, self._space, self._is_here = database, folder, space, is_here
         self._name, self._session = session, session_in(f"{CAPTURED}:{session}", space)
-        self._place_of = cache(place_of)
+        self._may_wait = batch is not None
+        self._batch = batch or Unwritten(database, space)
+        if self._session in self._batch.sessions:
+            self._batch.write()
         self._damaged: list[int] = []
-        self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
+        self._redaction = Redaction(self._batch.known.hidden)
+        self.news: News | None = None
+        """The messages that ``store`` has left to the caller, and has counted as known."""
         self.masked = 0
         """Number of secrets left out of the new messages. They are masked here, not by the store."""
         self.is_delegated = False
@@ -148,11 +190,14 @@ class Capture:
         """The messages that are worth keeping, with the keys that they have in the store."""
         self.models: dict[str, str] = {}
         """By those keys, the models that wrote the replies."""
+        self._kept: list[_Entry] = []
+        """The messages that are stored or new. Unlike ``items``, they lack those that stay out."""
         self.left_out = 0
         """Number of messages of turns that are off the record."""
         self.too_old = 0
         """Number of new messages that a rule of retention has kept out."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
+        self._is_stored = bool(rows)
         self._turn, self._offset_bytes = rows[0] if rows else (None, None)
         self._continued: str | None = None
         """The transcript, if it is not read from its start."""
@@ -172,6 +217,7 @@ class Capture:
         """Leave out the imported turns of a personal assistant that its plugin has sent, or could have."""
         if not any(turn.is_personal for turn in turns):
             return turns
+        self._heed_batch(turns)
         rows = self._database.execute(_CAPTURED_LIVE, {"session": self._session}).rows
         texts, since = {text for text, _ in rows}, min((at for _, at in rows if at), default=None)
 
@@ -190,6 +236,7 @@ class Capture:
     def store(self, turns: Iterable[Turn], ended: datetime | None = None) -> Captured:
         """Store what is new, in batches. ``ended`` is when the last turn ended, if it has just done so."""
         read = list(turns)  # the last one may keep out all the others
+        self._heed_batch(read)
         if read and not self._continued:
             self._began_in = self._place(read[0])
         origins = {name for turn in read for name in (turn.session, turn.parent)}
@@ -210,6 +257,19 @@ class Capture:
         added = self._store_entries(keyed, prepared, ended)
         return Captured(added, known - added - self.too_old)
 
+    def join_batch(self) -> None:
+        """Tell the batch what waits of this session, after ``store``."""
+        keys = [*(item["key"] for item in self.items), *(key for entry in self._kept for key in entry.keys)]
+        prompts = (entry.text for entry in self._kept if entry.is_typed)
+        self._batch.add(self._session, keys, [entry.text for entry in self._kept], prompts)
+
+    def _heed_batch(self, turns: list[Turn]) -> None:
+        """Write the batch if it may hide a detail of these turns, which must then be masked."""
+        texts = (message.text for turn in turns for message in turn.messages)
+        if self._batch.details and any(self._batch.details & details_in(text) for text in texts):
+            self._batch.write()
+            self._redaction = Redaction(self._batch.known.hidden)
+
     def _store_entries(
         self, keyed: list[_Keyed], prepared: list[tuple[Turn, list[_Entry]]], ended: datetime | None
     ) -> int:
@@ -217,15 +277,17 @@ class Capture:
         notices = [keys for one in keyed for keys in one.notices]
         rewound = [keys for turn, of_turn, _ in keyed for keys in _rewound(turn, of_turn)]
         every = [entry for _, entries in prepared for entry in entries]
-        wanted = [*notices, *rewound, *(entry.keys for entry in every)]
-        stored = StoredMessages(self._database, self._session, [key for keys in wanted for key in keys])
+        wanted = [key for keys in (*notices, *rewound, *(entry.keys for entry in every)) for key in keys]
+        if not self._batch.keys.isdisjoint(wanted):  # a fork
+            self._batch.write()
+        stored = StoredMessages(self._database, self._session, wanted)
         for entry in every:
             key = stored.key_among(entry.keys) or entry.keys[0]
             self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
             if entry.model:
                 self.models[key] = entry.model
         new = self._not_too_old(list(self._new(prepared, stored)))
-        if new and not self.with_erased and find_erased(self._database, []).has_erased:
+        if new and not self.with_erased and self._batch.known.has_erased:
             erased = self._erased_turns(prepared, stored, ended if prepared[-1][0] is keyed[-1].turn else None)
             new = self._not_erased([(turn, entry) for turn, entry in new if id(turn) not in erased])
         for keys in notices:
@@ -236,12 +298,16 @@ class Capture:
         for keys in rewound:
             stored.mark_rewound(keys)
         _place_late(every, added, stored)
+        self._kept = [entry for entry in every if entry.keys[0] in added or stored.key_among(entry.keys)]
         # The corrections may name any new message, so they go with the last batch.
         batches = [new[start : start + BATCH] for start in range(0, len(new), BATCH)] or [[]]
         count = sum(self._write(batch) for batch in batches[:-1])
         removed = [{"after": turn.ended or _EPOCH, "until": turn.rewound_at} for turn, _, _ in keyed if turn.rewound_at]
-        count += self._write(batches[-1], corrections=stored.corrections, rewound=removed)
-        self._link_stored(prepared, stored)
+        if stored.corrections or removed or any(turn.stored for turn, _ in prepared) or not self._may_wait:
+            count += self._write(batches[-1], corrections=stored.corrections, rewound=removed)
+            self._link_stored(prepared, stored)
+        elif new:
+            self.news = self._news_of(batches[-1])
         return count
 
     def _stored_by(self, turn: Turn) -> list[Storing]:
@@ -255,6 +321,7 @@ class Capture:
                 keys = {stored.key_among(entry.keys) or entry.keys[0] for entry in entries}
                 turns.append({"keys": sorted(keys), "stored": self._stored_by(turn)})
         if turns:
+            self._batch.write()
             self._database.memory.run(link_turns, {"turns": turns, "space": self._space})
 
     def _withhold(self, read: list[Turn], is_whole: bool, has_just_ended: bool) -> None:
@@ -267,6 +334,7 @@ class Capture:
             given |= {"alone": True, "previous": read[0].takes_previous, "private": bool(private)}
             given["since"] = None if self.has_calls else first.began
         if any(given.values()):
+            self._batch.write()
             self._database.memory.run(withhold_turns, given | {"session": self._name, "space": self._space})
 
     def _erased_turns(
@@ -328,6 +396,7 @@ class Capture:
         periods = [(_us(turn.began), _us(turn.ended)) for turn, _, _ in keyed if turn.began and turn.ended]
         keys = [key for one in keyed for of_message in (*one.keys, *one.notices) for key in of_message]
         given = {"session": self._name, "whole": is_whole, "periods": periods, "ended": ended}
+        self._batch.write()
         hide_stored(self._database, keys, self._space, **given)
 
     def _entries(self, turn: Turn, keys: list[_Keys], kept: set[int]) -> Iterator[_Entry]:
@@ -359,8 +428,12 @@ class Capture:
         """Yield the entries that are not stored and do not recur, each with its turn."""
         firsts = [entries[0] for _, entries in prepared if entries]
         openings = [entry for entry in firsts if not stored.key_among(entry.keys)]
-        recurring = Recurring(self._database, self._session, self._space, (entry.text for entry in openings))
-        if openings and (self._continued or openings[0] is firsts[0]):
+        texts = [entry.text for entry in openings]
+        recurring = Recurring(self._database, self._session, self._space, texts)
+        if self._batch.texts and recurring.depends_on(self._batch, _openings(prepared, stored)):
+            self._batch.write()
+            recurring = Recurring(self._database, self._session, self._space, texts)
+        if openings and self._is_stored and (self._continued or openings[0] is firsts[0]):
             recurring.read_typed()
         was_asked, taken = False, set[str]()
         for turn, entries in prepared:
@@ -384,7 +457,7 @@ class Capture:
 
     def _place_of_folder(self, turn: Turn) -> Place:
         folder = turn.folder if self._is_here and os.path.isdir(turn.folder) else self._folder
-        place = self._place_of(turn.checkout or folder) if self._is_here else Place()
+        place = self._batch.place_of(turn.checkout or folder) if self._is_here else Place()
         if turn.folder and not (place.is_repository or os.path.isdir(folder)):  # deleted, or on another machine
             had_git = turn.branch not in ("", "HEAD") or "worktrees" in PureWindowsPath(turn.folder).parts
             name = name_of_remote(turn.remote) or (turn.folder if had_git else None)
@@ -393,7 +466,7 @@ class Capture:
 
     def _not_too_old(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
         """Leave out the turns that a rule of retention would delete at once."""
-        if not new or not self._database.memory.retention():
+        if not new or not self._batch.known.has_retention:
             return new
         young: set[int] = set()
         for start in range(0, len(new), BATCH):
@@ -413,19 +486,21 @@ class Capture:
         return [one for place, one in enumerate(new) if place not in erased]
 
     def _write(self, batch: list[tuple[Turn, _Entry]], **of_stored: list[Any]) -> int:
-        """Store some entries, and return their number without those that a mark keeps out, which get no id."""
+        """Store some entries now, and return the number that ``write_news`` does."""
         if not batch and not any(of_stored.values()):
             return 0
-        self.masked += (secrets := sum(entry.secrets for _, entry in batch))
-        reason = f"Messages captured: {len(batch)}. Secrets left out: {secrets}."
+        remark = ""
         if damaged := self._damaged:
-            reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
-        shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}
+            remark = f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
+        self._batch.write()
+        return write_news(self._database, [self._news_of(batch)], remark, **of_stored)
+
+    def _news_of(self, batch: list[tuple[Turn, _Entry]]) -> News:
+        self.masked += (secrets := sum(entry.secrets for _, entry in batch))
+        shared = {"session": self._session, "concepts": CAPTURED, "space": self._space}
         last = batch[-1][0] if batch else Turn()
-        given = {"session": self._session, "items": [entry.item | shared for _, entry in batch]}
-        given |= {"turn": last.id or None, "offset": last.offset_bytes or None}
-        captured = self._database.memory.run(capture, given | of_stored | {"keep_secrets": True})
-        return sum(map(bool, captured.ids))
+        items = [entry.item | shared for _, entry in batch]
+        return News(self._session, items, secrets, last.id or None, last.offset_bytes or None)
 
 
 def _rewound(turn: Turn, keys: list[_Keys]) -> list[_Keys]:
@@ -466,6 +541,17 @@ def _place_late(entries: list[_Entry], added: dict[str, _Entry], stored: StoredM
             for late, follows in waiting:
                 late.item["follows"] = follows
             waiting, before = [], key
+
+
+def _openings(prepared: list[tuple[Turn, list[_Entry]]], stored: StoredMessages) -> Iterator[Opening]:
+    """Yield the turns about which ``_not_recurring`` may ask."""
+    typed: set[str] = set()
+    for _, entries in prepared:
+        typed.update(entry.text for entry in entries if entry.is_typed)
+        if len(entries) in (1, 2) and not stored.key_among(entries[0].keys):
+            prompt = entries[0].text if len(entries) == 2 else None
+            is_reply_stored = stored.key_among(entries[-1].keys) is not None
+            yield Opening(prompt, entries[-1].text, is_alone=len(typed) <= 1, is_reply_stored=is_reply_stored)
 
 
 def _not_recurring(recurring: Recurring, entries: list[_Entry], new: list[_Entry], was_asked: bool) -> list[_Entry]:

@@ -8,12 +8,13 @@ from __future__ import annotations
 import os
 import re
 import shlex
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from msgspec import json
 from msgspec.structs import asdict
@@ -39,7 +40,7 @@ from memoradb.memql.time_zone import read_zone
 
 from . import json_lines
 from .advice import Advice, Step
-from .capturing import Capture, find_erased, hide_stored
+from .capturing import Capture, Captured, find_erased, hide_stored, write_news
 from .commits import end_rewritten
 from .files import File
 from .formats.documents import Reading
@@ -53,6 +54,7 @@ from .recognising import OFF_RECORD, PathReader
 from .report import Remark, Report
 from .revising import Revision
 from .transcripts import Turn
+from .unwritten import Unwritten
 
 BATCH_MEMORIES: Final = 1_000
 BATCH_CHARACTERS: Final = 1 << 20
@@ -142,7 +144,8 @@ class Import:
         """The number of messages and items of notes that have no project."""
         self._source = SourceOfImport(self._db, self._reading, path, original or path)
         revision = Revision(self._db, self._reading, self._source)
-        self._batch = _Batch(self._db, self._reading, self._source, revision, self._ends_of)
+        self._batch = _Records(self._db, self._reading, self._source, revision, self._ends_of)
+        self._sessions = _Sessions(self._db, self._reading, self._source)
         old_notes, misread = OldNotes(self._db, self._reading), None
         self._reading.may_hold = old_notes.may_hold
         self._reading.has_erased = old_notes.heeds_erased
@@ -153,7 +156,10 @@ class Import:
             misread = MisreadChats(old_notes)
         with ExitStack() as stack:
             reader = PathReader(path, stack, self._reading, self, self._progress, misread)
-            reader.run()
+            try:
+                reader.run()
+            finally:  # an interrupted import keeps the sessions that it has read
+                self._sessions.flush()
         for node, is_linked in self._names.values():
             if not is_linked:
                 self._batch.add("nodes", node, str(path), 1, 0)
@@ -179,58 +185,23 @@ class Import:
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
-        report = self._report
         self._reading.check_cancelled()
-        try:
-            capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
-            capture.with_erased = self._reading.erased
-            read = capture.not_captured(list(turns))
-            report.memories.update(capture.store(read)._asdict())
-            self._summarise(capture.items, str(file.name), keep_secrets=False)
-            if capture.items and (given := self._source.inputs([{"items": capture.items}])):
-                given |= {"keys": [item["key"] for item in capture.items], "space": self._reading.space}
-                given |= {"path": self._reading.valid(str(file.name)), "models": capture.models}
-                returned = self._db.memory.run(enlist, given).added
-                report.memories.update(added=returned, known=-returned)
-                self._source.stored(has_memories=True)
-            if not self._reading.uploaded_as:
-                self._place_deleted(read, [item["key"] for item in capture.items])
-            report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
-            report.skipped.add(OFF_RECORD, count=capture.left_out)
-            report.skipped.add(_TOO_OLD, count=capture.too_old)
-        except _REFUSALS as error:
-            report.failed.add(_REFUSED, f"{file.name}: {error.message}")
-
-    def _summarise(self, items: Iterable[Any], place: str, *, keep_secrets: bool) -> None:
-        """Add items to the preview, if this is a dry run."""
-        if preview := self._report.preview:
-            for item in items:
-                preview.add(item, place, keep_secrets=keep_secrets)
-
-    def _place_deleted(self, turns: list[Turn], keys: list[str]) -> None:
-        """Move the messages whose project is a deleted folder to its repository, or note it for the report."""
-        checkouts = {turn.folder: turn.checkout for turn in turns if turn.folder and not os.path.isdir(turn.folder)}
-        if not checkouts:
-            return
-        for folder, ids in self._db.execute(_IN_PROJECTS, {"keys": keys, "projects": list(checkouts)}).rows:
-            if project := place_of(checkouts[folder]).project:
-                moved = self._db.memory.move(ids, project=project).moved
-                self._report.memories.update(moved=moved, known=-moved)
-            else:
-                self._reading.unplaced.add(folder)
+        self._sessions.add_session(name, list(turns), str(file.name))
 
     def end_note(self, file: File) -> None:
         """End the note that an earlier release made of a file that is none."""
+        self._sessions.flush()
         self._batch.add("documents", self._reading.document([], id=file.origin), str(file.name), 0, 0)
 
     def restore(self, line: dict[str, Any]) -> None:
         """Store a line of MemoraDB's own export."""
+        self._sessions.flush()
         if line["memoradb"] == "node":
             node = json_lines.read_node(line)
             if isinstance(project := node["properties"].get("project"), str):
                 self._projects.add(project)
             if "content" in node["properties"]:
-                self._summarise([node["properties"]], self._reading.place, keep_secrets=self._reading.keep_secrets)
+                _summarise(self._report, [node["properties"]], self._reading.place, self._reading.keep_secrets)
             if json_lines.lacks_errata(node):
                 self._report.warnings.add(json_lines.WITHOUT_ERRATA, json_lines.EXPORT_AGAIN)
             if not self._holds_back(node):
@@ -265,12 +236,13 @@ class Import:
 
     def add_document(self, document: Document, place: str, left_out: list[Any]) -> None:
         """Store a document, and hide what earlier imports stored of the items that are ``left_out``."""
+        self._sessions.flush()
         self._report.skipped.add(OFF_RECORD, count=len(left_out))
         for space in {item.get("space") for item in left_out}:
             with suppress(*_REFUSALS):  # such a record was never stored
                 hide_stored(self._db, [item["key"] for item in left_out], space)
         if items := document["items"]:  # an emptied document, like a missing one, ends nothing
-            self._summarise(items, place, keep_secrets=self._reading.keep_secrets)
+            _summarise(self._report, items, place, self._reading.keep_secrets)
             self._source.place(document)
             is_note = document.get("kind") not in (None, Kind.INSTRUCTIONS)
             self._unplaced += sum(not item.get("project") for item in items if is_note or _is_message(item))
@@ -279,6 +251,13 @@ class Import:
             elif self._reading.origin in self._reading.collections:
                 document.setdefault("path", entry_path(self._reading.origin))
             self._batch.add("documents", document, place, len(items), _characters(document))
+
+
+def _summarise(report: Report, items: Iterable[Any], place: str, keep_secrets: bool) -> None:
+    """Add items to the preview, if this is a dry run."""
+    if preview := report.preview:
+        for item in items:
+            preview.add(item, place, keep_secrets=keep_secrets)
 
 
 def _characters(document: Any) -> int:
@@ -299,8 +278,136 @@ def _spelled(name: Any) -> bytes:
     return json.encode(name)
 
 
-class _Batch:
-    """Collects values for one argument of ``adopt``, ``restore`` or ``restore_marks``, each with its place."""
+class _Batch[T](ABC):
+    """Collects values, each with its place in the input, and stores them together."""
+
+    def __init__(self, db: HasMemory, reading: Reading, source: SourceOfImport) -> None:
+        self._db = db
+        self._reading = reading
+        self._report = reading.report
+        self._source = source
+        self._waiting: list[tuple[T, str]] = []
+        self._memories = self._characters = 0
+
+    def _append(self, value: T, place: str, memories: int, characters: int) -> None:
+        """Add a value, first storing the batch if it is full."""
+        if self._memories >= BATCH_MEMORIES or self._characters >= BATCH_CHARACTERS:
+            self.flush()
+        self._waiting.append((value, place))
+        self._memories += memories
+        self._characters += characters
+
+    def flush(self) -> None:
+        """Store the waiting values."""
+        waiting, self._waiting = self._waiting, []
+        self._memories = self._characters = 0
+        if waiting:
+            self._store_or_bisect(waiting)
+            give_back_freed_memory()  # the checkpoints of a long import leave gaps in the heap
+
+    def _store_or_bisect(self, some: list[tuple[T, str]]) -> None:
+        """Store values. If that is refused, bisect to find the values at fault."""
+        try:
+            self._store(some)
+        except _REFUSALS as error:
+            if len(some) == 1:
+                self._refuse(some[0][1], error)
+            else:
+                self._store_or_bisect(some[: len(some) // 2])
+                self._store_or_bisect(some[len(some) // 2 :])
+
+    def _refuse(self, place: str, error: MemoraDBError) -> None:
+        cause = re.sub(r"^`documents` of .*?: In item 1: `items`: (?:In item 1: )?", "", error.message)
+        self._report.failed.add(_REFUSED, f"{place}: {cause}")
+
+    @abstractmethod
+    def _store(self, some: list[tuple[T, str]]) -> None:
+        """Store values, and report them unless that fails."""
+
+
+class _Session(NamedTuple):
+    """A session that was read."""
+
+    capture: Capture
+    captured: Captured
+    checkouts: dict[str, str]
+    """By each of its folders that is deleted, a checkout of its repository or nothing."""
+
+
+class _Sessions(_Batch[_Session]):
+    """Collects assistants' sessions; see ``unwritten``."""
+
+    def __init__(self, db: HasMemory, reading: Reading, source: SourceOfImport) -> None:
+        super().__init__(db, reading, source)
+        self._unwritten = Unwritten(db, reading.space, self.flush)
+
+    def add_session(self, name: str, turns: list[Turn], place: str) -> None:
+        """Compare a session with the store, and add what remains to be written."""
+        is_here = not self._reading.uploaded_as
+        try:
+            capture = Capture(self._db, name, space=self._reading.space, is_here=is_here, batch=self._unwritten)
+            capture.with_erased = self._reading.erased
+            turns = capture.not_captured(turns)
+            captured = capture.store(turns)
+            self._source.inputs([{"items": capture.items}])  # the first session tells which source this is
+        except _REFUSALS as error:
+            self._refuse(place, error)
+            return
+        checkouts = {turn.folder: turn.checkout for turn in turns if turn.folder and is_here}
+        deleted = {folder: checkout for folder, checkout in checkouts.items() if not os.path.isdir(folder)}
+        characters = _characters({"items": capture.items})
+        self._append(_Session(capture, captured, deleted), place, len(capture.items) or 1, characters)
+        capture.join_batch()
+
+    def flush(self) -> None:
+        self._unwritten.clear()
+        super().flush()
+
+    def _store(self, some: list[tuple[_Session, str]]) -> None:
+        all_news = [session.capture.news for session, _ in some if session.capture.news]
+        added = write_news(self._db, all_news) if all_news else 0
+        added += self._enlist(some)
+        report = self._report
+        report.memories.update(added=added, known=-added)
+        for (capture, captured, checkouts), place in some:
+            report.memories.update(captured._asdict())
+            _summarise(report, capture.items, place, keep_secrets=False)
+            report.warnings.add(_MASKED_SESSIONS, place, capture.masked)
+            report.skipped.add(OFF_RECORD, count=capture.left_out)
+            report.skipped.add(_TOO_OLD, count=capture.too_old)
+            try:
+                self._place_deleted(checkouts, [item["key"] for item in capture.items])
+            except _REFUSALS as error:
+                self._refuse(place, error)
+
+    def _enlist(self, some: list[tuple[_Session, str]]) -> int:
+        """Make the sessions' messages those of the source, and return the number of removed ones that this revives."""
+        paths: dict[str, str] = {}
+        models: dict[str, str] = {}
+        for session, place in some:
+            paths |= dict.fromkeys((item["key"] for item in session.capture.items), self._reading.valid(place))
+            models |= session.capture.models
+        if not paths:
+            return 0
+        given = {"keys": list(paths), "space": self._reading.space, "paths": paths, "models": models}
+        revived = self._db.memory.run(enlist, given | self._source.inputs([])).added
+        self._source.stored(has_memories=True)
+        return revived
+
+    def _place_deleted(self, checkouts: dict[str, str], keys: list[str]) -> None:
+        """Move the messages whose project is a deleted folder to its repository, or note it for the report."""
+        if not checkouts:
+            return
+        for folder, ids in self._db.execute(_IN_PROJECTS, {"keys": keys, "projects": list(checkouts)}).rows:
+            if project := place_of(checkouts[folder]).project:
+                moved = self._db.memory.move(ids, project=project).moved
+                self._report.memories.update(moved=moved, known=-moved)
+            else:
+                self._reading.unplaced.add(folder)
+
+
+class _Records(_Batch[Any]):
+    """Collects values for one argument of ``adopt``, ``restore`` or ``restore_marks``."""
 
     def __init__(
         self,
@@ -310,23 +417,18 @@ class _Batch:
         revision: Revision,
         ends_of: Callable[[list[Links]], list[Node]],
     ) -> None:
-        self._source, self._ends_of = source, ends_of
+        super().__init__(db, reading, source)
+        self._ends_of = ends_of
         self._revision: Revision = revision
         self._is_planned = False
-        self._check_cancelled = reading.check_cancelled
-        self._db, self._report, self._keeps_secrets = db, reading.report, reading.keep_secrets
         self._argument = ""
-        self._waiting: list[tuple[Any, str]] = []
-        self._memories = self._characters = 0
 
     def add(self, argument: str, value: Any, place: str, memories: int, characters: int) -> None:
         """Add a value, first storing the batch if it is full or of another kind."""
-        if argument != self._argument or self._memories >= BATCH_MEMORIES or self._characters >= BATCH_CHARACTERS:
+        if argument != self._argument:
             self.flush()
         self._argument = argument
-        self._waiting.append((value, place))
-        self._memories += memories
-        self._characters += characters
+        self._append(value, place, memories, characters)
 
     def add_planned(self, documents: list[tuple[Document, str]]) -> None:
         """Store the documents that the revision has held back."""
@@ -337,19 +439,16 @@ class _Batch:
 
     def flush(self) -> None:
         """Store the waiting values, except the documents that the revision holds back."""
-        self._check_cancelled()
+        self._reading.check_cancelled()
         if self._argument == "documents" and not self._is_planned:
             documents = [document for document, _ in self._waiting]
             self._source.inputs(documents)  # the first batch tells which source this is
             self._waiting = [waiting for waiting in self._waiting if not self._revision.holds_back(*waiting)]
-        if self._waiting:
-            self._store(self._waiting)
-            give_back_freed_memory()  # the checkpoints of a long import leave gaps in the heap
-        self._waiting, self._memories, self._characters = [], 0, 0
+        super().flush()
 
     def _run(self, values: list[Any]) -> Imported:
         if self._argument == "documents":
-            given = {"documents": values, "keep_secrets": self._keeps_secrets}
+            given = {"documents": values, "keep_secrets": self._reading.keep_secrets}
             return self._db.memory.run(adopt, given | self._source.inputs(values))
         if self._argument == "marks":
             return self._db.memory.run(restore_marks, {"marks": values})
@@ -361,24 +460,15 @@ class _Batch:
         return self._db.memory.run(restore, given)
 
     def _store(self, some: list[tuple[Any, str]]) -> None:
-        """Store values in one transaction. If it is refused, bisect to find the values at fault."""
         values = [value for value, _ in some]
         documents = values if self._argument == "documents" else []
-        try:
-            counts = asdict(self._run(values))
-            self._revision.stored(documents)
-            self._source.stored(bool(counts["added"] or counts["moved"] or (documents and counts["known"])))
-            self._report.warnings.add(_DIFFERING, count=counts.pop("differing"))
-            for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
-                masked = sum(mask_inputs({"documents": [deepcopy(value)]}))
-                self._report.warnings.add(_MASKED, place, masked, Advice(Step.KEEP_SECRETS))
-            self._report.skipped.add(_ERASED, count=counts.pop("erased"), advice=Advice(Step.INCLUDE_ERASED))
-            self._report.skipped.add(_TOO_OLD, count=counts.pop("too_old"))
-            self._report.memories.update({outcome: count for outcome, count in counts.items() if count})
-        except _REFUSALS as error:
-            if len(some) == 1:
-                cause = re.sub(r"^`documents` of .*?: In item 1: `items`: (?:In item 1: )?", "", error.message)
-                self._report.failed.add(_REFUSED, f"{some[0][1]}: {cause}")
-            else:
-                self._store(some[: len(some) // 2])
-                self._store(some[len(some) // 2 :])
+        counts = asdict(self._run(values))
+        self._revision.stored(documents)
+        self._source.stored(bool(counts["added"] or counts["moved"] or (documents and counts["known"])))
+        self._report.warnings.add(_DIFFERING, count=counts.pop("differing"))
+        for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
+            masked = sum(mask_inputs({"documents": [deepcopy(value)]}))
+            self._report.warnings.add(_MASKED, place, masked, Advice(Step.KEEP_SECRETS))
+        self._report.skipped.add(_ERASED, count=counts.pop("erased"), advice=Advice(Step.INCLUDE_ERASED))
+        self._report.skipped.add(_TOO_OLD, count=counts.pop("too_old"))
+        self._report.memories.update({outcome: count for outcome, count in counts.items() if count})

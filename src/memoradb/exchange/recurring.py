@@ -23,6 +23,8 @@ from memoradb.memory.operations.capture import may_say
 from memoradb.memory.text.patterns import objects
 from memoradb.storage.text.tokens import tokens
 
+from .unwritten import Unwritten
+
 PROMPT_MIN: Final = 24
 """The fewest characters of a prompt that is taken for a scheduled one although its reply changes."""
 AMID_TALK_MIN: Final = 40
@@ -34,7 +36,7 @@ _ANY, _AMONG = "MATCH (m:Memory) WHERE ", "UNWIND $nodes AS node MATCH (m:Memory
 _STORED: Final = """\
 m.content IN $texts AND m.status = 'active' AND coalesce(m.space, '') = coalesce($space, '')
 MATCH (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH $prefix
-RETURN m.speaker, m.content, m.project, m.key, m.at.epochSeconds,
+RETURN s.id, m.speaker, m.content, m.project, m.key, m.at.epochSeconds,
   [(m)<-[:ANSWERS]-(a) | a.content] + [(m)-[:NEXT]->(a) | a.content],
   NOT EXISTS { (s)<-[:IN_SESSION]-(other {speaker: 'user'}) WHERE other.content <> m.content }
 ORDER BY m.id"""
@@ -51,6 +53,16 @@ class Asked(NamedTuple):
     text: str
     project: str | None
     days: tuple[str, ...]
+
+
+class Opening(NamedTuple):
+    """A turn that may be a further run."""
+
+    prompt: str | None
+    reply: str
+    is_alone: bool
+    """Whether nothing else was typed in its session before."""
+    is_reply_stored: bool
 
 
 class _Prompt(Struct):
@@ -71,6 +83,8 @@ class Recurring:
         self._prompts: dict[Asked, _Prompt] = {}
         self._zone: str | None = None
         self._replies: set[tuple[str, str | None]] = set()
+        self._sessions: dict[str, set[str]] = {}
+        """The sessions that have each of the texts."""
         self.typed: set[str] = set()
         """The prompts of the session so far."""
         self._in_order: list[str] = []
@@ -81,13 +95,38 @@ class Recurring:
             candidates = database.memory.run(may_say, {"texts": given["texts"], "space": space})
             nodes = candidates.nodes
             self._zone = candidates.zone
-            rows = database.execute((_ANY if nodes is None else _AMONG) + _STORED, given | {"nodes": nodes}).rows
-        for speaker, text, project, key, seconds, replies, is_unattended in rows:
+            if nodes != []:
+                rows = database.execute((_ANY if nodes is None else _AMONG) + _STORED, given | {"nodes": nodes}).rows
+        for stored_in, speaker, text, project, key, seconds, replies, is_unattended in rows:
+            self._sessions.setdefault(text, set()).add(stored_in)
             if speaker != "user":
                 self._replies.add((text, project))
             elif replies:
                 prompt = _Prompt(key, set(map(str, replies)), is_unattended, seconds)
                 self._add(self._asked(text, project, seconds or 0), prompt)
+
+    def depends_on(self, batch: Unwritten, openings: Iterable[Opening]) -> bool:
+        """Return whether writing a batch may change what is a run. If in doubt, it does."""
+        for prompt, reply, is_alone, is_reply_stored in openings:
+            if prompt is None:
+                if reply in batch.texts:
+                    return True
+            elif is_alone or is_reply_stored or len(prompt) >= AMID_TALK_MIN:  # any other is stored each time
+                if prompt in batch.texts or (prompt in self._sessions and self._is_touched(prompt, reply, batch)):
+                    return True
+        return False
+
+    def _is_touched(self, prompt: str, reply: str, batch: Unwritten) -> bool:
+        """Return whether a batch has the reply to a stored prompt, more of a session with it, or its opposite."""
+        if reply in batch.texts or not batch.sessions.isdisjoint(self._sessions[prompt]):
+            return True
+        words = _long_words(prompt)
+        for later, theirs in batch.prompts.items():
+            if theirs is None:
+                theirs = batch.prompts[later] = _long_words(later)
+            if _are_alike(words, theirs) and objects(later) != objects(prompt):
+                return True
+        return False
 
     def asked(self, prompt: str, project: str | None, at: datetime) -> Asked:
         """Describe a prompt that was sent at a time."""
@@ -137,9 +176,7 @@ class Recurring:
             since += self._stored_since(earlier.seconds, words, prompt.project)
             earlier.seconds = None
         for later in since:
-            theirs = _long_words(later)
-            is_alike = 2 * len(words & theirs) > max(2, min(len(words), len(theirs)))
-            if is_alike and objects(later) != objects(prompt.text):
+            if _are_alike(words, _long_words(later)) and objects(later) != objects(prompt.text):
                 del self._prompts[prompt]
                 return None
         return earlier
@@ -165,6 +202,10 @@ class Recurring:
         known.seconds = prompt.seconds and max(prompt.seconds, known.seconds or 0)
         if prompt.is_unattended and not known.is_unattended:
             known.key, known.is_unattended = prompt.key, True
+
+
+def _are_alike(words: set[str], others: set[str]) -> bool:
+    return 2 * len(words & others) > max(2, min(len(words), len(others)))
 
 
 def _long_words(text: str) -> set[str]:
