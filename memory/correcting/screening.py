@@ -75,7 +75,7 @@ def _surely_reveal_nothing(call: Call, space: str, slots: IntArray, hidden: Hidd
 
 
 def _changed_passages(view: Overlay) -> int:
-    """Return at least how many passages a transaction has added and removed, or else a number above ``DRIFT``."""
+    """Return how many passages a transaction may have added and removed. Above ``DRIFT``, it stops counting."""
     if len(changed := view.changed_for(MEMORY_TEXT)) > DRIFT:
         return len(changed)
     slots = slots_of(changed)
@@ -87,7 +87,7 @@ def _changed_passages(view: Overlay) -> int:
 class _Counts(NamedTuple):
     """How many passages have each term that was looked up since the index was in some state."""
 
-    index: object
+    table: object
     changes: int
     documents: dict[str, int]
 
@@ -105,9 +105,9 @@ class _Suspicion(Rarity):
     def __init__(self, corpus: Corpus, space: str) -> None:
         super().__init__(corpus)
         version, known = corpus.version, corpus.call.state.cache(_KnownCounts)
-        index, changes, counts = ref(version.groups), version.count + len(version.dead), known.get(space)
-        if counts is None or counts.index != index or not 0 <= changes - counts.changes <= DRIFT:
-            counts = known[space] = _Counts(index, changes, {})
+        table, changes, counts = ref(version.groups), version.count + len(version.dead), known.get(space)
+        if counts is None or counts.table != table or not 0 <= changes - counts.changes <= DRIFT:
+            counts = known[space] = _Counts(table, changes, {})
         self._documents, self._size = counts.documents, corpus.index.size
         self._rare = float(corpus.rarity(RARE_MAX, self._size - DRIFT))
         self._lowest: dict[str, float] = {}
