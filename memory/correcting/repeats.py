@@ -223,7 +223,7 @@ def _indexed_terms(corpus: Corpus, text: str) -> Terms:
 
 
 def passages_at(corpus: Corpus, rows: IntArray) -> Iterator[tuple[int, str, Terms]]:
-    """Yield the node and the text of each passage, and the terms of the prompt that it answers."""
+    """Yield the node and the text of each passage, and for a short one the terms of the prompt that it answers."""
     return (passage for _, passage in _numbered_passages(corpus, rows))
 
 
@@ -231,4 +231,4 @@ def _numbered_passages(corpus: Corpus, rows: IntArray) -> Iterator[tuple[int, tu
     nodes = corpus.view.ids(Element.NODE, corpus.version.slots.take(rows).astype(np.int64)).tolist()
     for row, node, prompt in zip(checked(rows.tolist()), nodes, corpus.messages(rows).prompts().tolist(), strict=True):
         if passage := corpus.passage(row):
-            yield row, (node, passage.text, short_terms(corpus.view, prompt))
+            yield row, (node, passage.text, short_terms(corpus.view, prompt if len(passage.text) <= SHORT_MAX else -1))

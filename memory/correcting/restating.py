@@ -60,12 +60,16 @@ class _Parsed(NamedTuple):
 
 
 @memoized
+def _order(text: str) -> tuple[str, ...]:
+    """Return ``_Parsed.order``, which rules out most texts at a third of the cost."""
+    parts = enumerate(_ADDRESS.split(normalized(without_marks(text))))
+    return tuple(term for place, part in parts for term in ([part.casefold()] if place % 2 else ordered_terms(part)))
+
+
+@memoized
 def _parsed(text: str) -> _Parsed:
     parts = _ADDRESS.split(normalized(without_marks(text)))
     prose, addresses = " ".join(parts[::2]), frozenset(map(str.casefold, parts[1::2]))
-    order = [
-        term for place, part in enumerate(parts) for term in ([part.casefold()] if place % 2 else ordered_terms(part))
-    ]
     names, lowercase, all_tokens = set[str](), set[str](), set[str]()
     has_capital_nouns = is_german(prose)
     for start, stop in sentence_spans(prose):
@@ -76,7 +80,7 @@ def _parsed(text: str) -> _Parsed:
                 names |= terms_in(token)
             is_unspaced = len(token) > 1 and UNSPACED.match(token)
             all_tokens.update(map(str.__add__, token, token[1:]) if is_unspaced else [fold(token)])
-    return _Parsed(tuple(order), addresses, frozenset(names - lowercase), frozenset(lowercase), frozenset(all_tokens))
+    return _Parsed(_order(text), addresses, frozenset(names - lowercase), frozenset(lowercase), frozenset(all_tokens))
 
 
 class Removed:
@@ -102,22 +106,25 @@ class Removed:
         """Return whether a text says the same. A short reply may have only the value, and its prompt the rest."""
         if prompt and len(text) <= SHORT_MAX and self._is_given_in_reply(text, prompt):
             return True
-        if self._words.isdisjoint(terms_in(text)):
+        if not (shared := len(self._words & terms_in(text))):
             return False
-        return any(map(self._is_restated_by, _runs(text, max(SHORT_MAX, 2 * len(self._claim.text)))))
+        runs = _runs(text, max(SHORT_MAX, 2 * len(self._claim.text)))
+        if shared < MOST * len(self._words):  # then only an excerpt can match
+            runs = (run for run in runs if len(run) > SHORT_MAX)
+        return any(map(self._is_restated_by, runs))
 
     def _is_given_in_reply(self, reply: str, prompt: Terms) -> bool:
-        said, values = frozenset(_parsed(reply).order), self._values & self._content
+        said, values = frozenset(_order(reply)), self._values & self._content
         if not (values and values <= said) or objects(reply) != self._claim.is_negated:
             return False
         return len(self._words & (said | prompt)) >= max(1, MOST * len(self._words))
 
     def _is_restated_by(self, text: str) -> bool:
-        other = _parsed(text)
-        said = frozenset(other.order)
+        said = frozenset(_order(text))
         is_excerpt = len(text) > SHORT_MAX and len(said & self._terms) >= NEARLY_ALL * len(said)
         if not (is_excerpt or self._is_mostly_in(said, is_question=normalized(text).endswith("?"))):
             return False
+        other = _parsed(text)
         if not self._is_more_than_chance(other, said) or self._is_altered(other, said):
             return False
         shared = self._words & said
