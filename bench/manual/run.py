@@ -31,6 +31,7 @@ from bench.memory.vectors import CachedModel
 from bench.mixed import items, overlap
 from bench.mixed import run as mixed
 from bench.mixed.peers import versions as server_versions
+from bench.operations.run import FLOOR
 from bench.parts import PEER_PACKAGES, ROOT, require_peers
 from bench.paths import linked_list
 from bench.paths import run as paths
@@ -213,6 +214,14 @@ def capture() -> Table:
     return [["", "MemoraDB, ms", "Reference, ms", "The reference is"], *reversed(table)]
 
 
+def writes(kept: str) -> Table:
+    """Measure changes of memories, each beside the nearest simpler job."""
+    rows = _rows_of("operations", ["operations", "--only", "changes,chroma", "--stores", kept])
+    fields = ("name", "measured", "reference", "unit", "reference_name", "ratio")
+    table = [[row[field] for field in fields] for row in rows.values() if row["reference_name"] != FLOOR]
+    return [["", "MemoraDB", "Reference", "Unit", "The reference is", "Ratio"], *reversed(table)]
+
+
 def years(kept: str) -> Table:
     """Measure the daily jobs and the chores on a large store and a small one."""
     rows = _rows_of("years", ["years", "--beam", clone("beam"), "--stores", kept])
@@ -261,6 +270,7 @@ def main() -> None:
         "starts": lambda: starts(options.stores),
         "busy": busy.table,
         "capture": capture,
+        "writes": lambda: writes(options.stores),
         "years": lambda: years(options.stores),
         "drawings": lambda: drawings(options.stores),
         "public": public,

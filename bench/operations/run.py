@@ -28,6 +28,7 @@ from .stores import Texts, build
 from .ways import PAGE, SET, WAYS, Way
 
 SMALL, LARGE = 1_000, 10_000
+FLOOR: Final = "its floor"
 PARTS: Final = ("changes", "chroma", *WAYS)
 
 
@@ -47,7 +48,7 @@ def operations(
             if way.job(operation := OPERATIONS[procedure_name(method)], {}):
                 floor = partial(way.statement, SET if operation.writes else PAGE)
                 took = alternate({"own": partial(operation_ms, operation, case), "floor": partial(median_us, floor, 1)})
-                yield Row(f"{method}, {name}, {size:,} memories", took["own"], took["floor"] / 1e3, "its floor", "ms")
+                yield Row(f"{method}, {name}, {size:,} memories", took["own"], took["floor"] / 1e3, FLOOR, "ms")
 
 
 def main() -> None:
