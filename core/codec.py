@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import mmap
+from collections.abc import Iterator
 from compression import zstd
 
 from fastcrc import crc32
@@ -20,7 +21,7 @@ _PIECE_BYTES = 16_000
 """Bytes checksummed per call. From 16 KiB the library releases the GIL, which a busy process is slow to give back."""
 
 _BLOCK_BYTES = 1 << 17
-"""The input of one step of ``compress_mapped``, which is one block of Zstandard."""
+"""The size of one step of ``compress_mapped`` or ``decompress_in_pieces``, which is one block of Zstandard."""
 
 
 def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
@@ -125,3 +126,27 @@ def decompress(frame: bytes | memoryview, bytes_max: int | None = None) -> bytes
     if not decompressor.eof or decompressor.unused_data:
         raise ValueError("a frame does not end with its data")
     return found
+
+
+def decompress_in_pieces(frame: bytes | memoryview, bytes_max: int) -> Iterator[bytes]:
+    """Yield what ``decompress`` returns, a block at a time. Its errors may come after some pieces.
+
+    >>> list(decompress_in_pieces(compress(b"short", 1), 5))
+    [b'short']
+    """
+    decompressor, taken = zstd.ZstdDecompressor(), 0
+    while not decompressor.eof:
+        block = frame[taken : taken + _BLOCK_BYTES] if decompressor.needs_input else b""
+        if decompressor.needs_input and not block:
+            break
+        taken += len(block)
+        try:
+            piece = decompressor.decompress(block, _BLOCK_BYTES)
+        except zstd.ZstdError as error:
+            raise ValueError(str(error)) from None
+        bytes_max -= len(piece)
+        if bytes_max < 0:
+            raise ValueError("a frame is larger than it was")
+        yield piece
+    if not decompressor.eof or decompressor.unused_data or taken < len(frame):
+        raise ValueError("a frame does not end with its data")

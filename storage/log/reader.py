@@ -6,10 +6,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 from msgspec import Struct
 
+from memoradb.core.codec import decompress_in_pieces
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.vfs import Vfs
@@ -166,11 +167,8 @@ class LogReader:
             if header is None:
                 continue
             offset = header.size if i else max(header.size, self._start.offset_bytes)
-            data = decompress(data, header, path)
             if offset == header.size:
                 self._check_begin(path, header)
-            elif header.compressed and not self._is_next(decode(data, offset, header.seed)):
-                offset = record_end(data, header, self.sequence) or offset  # replaced payloads have moved the records
             for record in self._segment(path, header, data, offset):
                 yield record
                 if upto is not None and record.group == group and self.groups[group].committed >= upto:
@@ -219,6 +217,12 @@ class LogReader:
                 raise CorruptionError(f"{path} goes on from another history.", file=path)
 
     def _segment(self, path: str, header: SegmentHeader, data: memoryview, offset: int) -> Iterator[Record]:
+        if header.compressed:
+            if (yield from self._compressed(path, header, data, offset)):
+                return
+            data = decompress(data, header, path)
+            if not self._is_next(decode(data, offset, header.seed)):
+                offset = record_end(data, header, self.sequence) or offset  # replaced payloads have moved the records
         if offset > len(data):
             raise CorruptionError(
                 f"{path} ends at byte {len(data)}, before record {self.sequence} does, which was durable.",
@@ -231,7 +235,6 @@ class LogReader:
             if record is None or record.sequence != self.sequence + 1 or record.previous != self.crc:
                 break
             self._follow(record, path, offset)
-            self.sequence, self.crc, self.claimed = record.sequence, record.crc, record.durable
             offset += record.size
             self.end = SegmentEnd(path, header, offset, offset, len(data))
             yield record
@@ -247,8 +250,40 @@ class LogReader:
                 )
             self.torn_bytes += written - offset
 
+    def _compressed(
+        self, path: str, header: SegmentHeader, data: memoryview, offset: int
+    ) -> Generator[Record, None, bool]:
+        """Yield the records of a compressed segment while holding little more than one. Return whether that was all.
+
+        If it was not, the segment is damaged or its records have moved, which only its whole contents can tell.
+        """
+        window, start = bytearray(), header.size  # `start` is the window's offset in the segment
+        pieces = decompress_in_pieces(data[header.size :], max(0, header.bytes - header.size))
+        while True:
+            try:
+                window += next(pieces)
+            except ValueError:
+                return False
+            except StopIteration:
+                break
+            with memoryview(window) as view:
+                while record := decode(view, offset - start, header.seed, verify=self._verify):
+                    if not self._is_next(record):
+                        return False
+                    self._follow(record, path, offset)
+                    offset += record.size
+                    self.end = SegmentEnd(path, header, offset, offset, offset)
+                    yield record
+            passed = min(offset - start, len(window))
+            del window[:passed]
+            start += passed
+        if window or start != offset:
+            return False
+        self.end = SegmentEnd(path, header, offset, offset, offset)
+        return True
+
     def _follow(self, record: Record, path: str, offset: int) -> None:
-        """Validate a record against its group's state and apply it to that state."""
+        """Validate a record against its group's state, apply it to that state, and move past it."""
         log = self.groups.get(record.group)
         if log is None:
             log = self.group(record.group)
@@ -271,6 +306,7 @@ class LogReader:
             log.hard_state = record.payload
         if record.committed > log.committed:
             log.commit(record.committed)
+        self.sequence, self.crc, self.claimed = record.sequence, record.crc, record.durable
 
     def _was_durable(self, number: int, data: memoryview, offset: int, seed: int, missing: int) -> bool:
         """Return whether there is evidence that the unreadable record at ``offset`` had been durable."""
