@@ -9,6 +9,7 @@ A value is a tag byte and its content. ``docs/operations/wire-protocol.md`` spec
 from __future__ import annotations
 
 import struct
+from io import BytesIO
 from typing import Final
 
 from .calendar import DAY_MAX, DAY_MIN, DAY_NS, OFFSET_MAX, SECOND_NS
@@ -136,6 +137,35 @@ def encode(value: Value) -> bytes:
     out = bytearray()
     encode_into(out, value)
     return bytes(out) if len(out) < HUGE else frozen_bytes(out)
+
+
+class ListWriter:
+    """Encodes nested lists an item at a time, for values of which a second copy would be too large."""
+
+    def __init__(self, prefix: bytes) -> None:
+        self._done = BytesIO()
+        self._out = bytearray(prefix)
+
+    def begin_list(self, count: int) -> None:
+        """Start a list, whose items are the next ``count`` values or lists."""
+        self._out.append(_LIST)
+        write_varint(self._out, count)
+
+    def add(self, value: Value, depth: int) -> None:
+        """Append a value that is inside ``depth`` lists."""
+        encode_into(self._out, value, depth)
+        if len(self._out) >= HUGE:
+            self._flush()
+
+    def finish(self) -> bytes:
+        """Return the prefix and the encoding. ``getvalue`` hands over the buffer without copying it."""
+        self._flush()
+        return self._done.getvalue()
+
+    def _flush(self) -> None:
+        for start in range(0, len(self._out), HUGE):  # between the pieces, other threads run
+            self._done.write(self._out[start : start + HUGE])
+        self._out.clear()
 
 
 class Reader:

@@ -5,17 +5,18 @@ Small changesets use the ``compact`` form. All others use the general form, a si
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final
 
 import numpy as np
 from msgspec import structs
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, lift
+from memoradb.core.columns import Column, IntArray, ListColumn, lift
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import decode_column, encode_packed_column
-from memoradb.core.serde import encode as encode_value
+from memoradb.core.serde_values import ListWriter
 from memoradb.core.values import Value
 
 from ..view import Element, definition_from_value, definition_to_value
@@ -25,6 +26,8 @@ from .origin import decode_origin, encode_origin, join, split
 from .unchanged import with_marks, without_marks
 
 FORMAT = 2
+PUT_ROWS_MAX: Final = 8_192
+"""The most Python values of one property that are encoded together. More are logged as several writes."""
 _UNREAD = lift([])
 
 
@@ -37,36 +40,57 @@ def _columns(columns: Mapping[str, Column]) -> Value:
     return {key: encode_packed_column(column) for key, column in columns.items()}
 
 
-def encode(changeset: Changeset) -> bytes:
-    """Encode a changeset for the log.
+def encode(changeset: Changeset, prefix: bytes = b"") -> bytes:
+    """Encode a changeset for the log, after a ``prefix``. Adding that afterwards would copy a large one.
 
     Raises:
         ArithmeticOverflow: an integer does not fit in 64 bits.
     """
     changeset = with_marks(changeset)
-    body = compact.encode(changeset) or _general(changeset)
-    return body if changeset.origin is None else join(encode_origin(changeset.origin), body)
+    if changeset.origin is not None:
+        prefix += join(encode_origin(changeset.origin), b"")
+    body = compact.encode(changeset)
+    return prefix + body if body else _general(changeset, prefix)
 
 
-def _general(changeset: Changeset) -> bytes:
-    notes = [[[name, note] for name, note in changeset.notes]] if changeset.notes else []
-    return encode_value(
-        [
-            FORMAT,
-            list(changeset.drop_indexes),
-            [[n.first_id, n.count, list(n.labels), _columns(n.properties)] for n in changeset.new_nodes],
-            [
-                [r.first_id, r.type, _ids(r.sources), _ids(r.targets), _columns(r.properties)]
-                for r in changeset.new_relationships
-            ],
-            [[p.element.value, p.key, _ids(p.ids), encode_packed_column(p.values)] for p in changeset.properties],
-            [[x.label, _ids(x.ids), x.remove] for x in changeset.labels],
-            _ids(changeset.delete_relationships),
-            _ids(changeset.delete_nodes),
-            [definition_to_value(d) for d in changeset.create_indexes],
-            *notes,
-        ]
+def _general(changeset: Changeset, prefix: bytes) -> bytes:
+    """Write each part as soon as it is encoded, so that a large commit holds little more than its payload."""
+    out = ListWriter(prefix)
+
+    def add_each(parts: Sequence[Any], as_value: Callable[[Any], Value]) -> None:
+        out.begin_list(len(parts))
+        for part in parts:
+            out.add(as_value(part), depth=2)
+
+    out.begin_list(10 if changeset.notes else 9)
+    out.add(FORMAT, depth=1)
+    add_each(changeset.drop_indexes, str)
+    add_each(changeset.new_nodes, lambda n: [n.first_id, n.count, list(n.labels), _columns(n.properties)])
+    add_each(
+        changeset.new_relationships,
+        lambda r: [r.first_id, r.type, _ids(r.sources), _ids(r.targets), _columns(r.properties)],
     )
+    add_each(
+        list(_divided(changeset.properties)),
+        lambda p: [p.element.value, p.key, _ids(p.ids), encode_packed_column(p.values)],
+    )
+    add_each(changeset.labels, lambda x: [x.label, _ids(x.ids), x.remove])
+    out.add(_ids(changeset.delete_relationships), depth=1)
+    out.add(_ids(changeset.delete_nodes), depth=1)
+    add_each(changeset.create_indexes, definition_to_value)
+    if changeset.notes:
+        add_each(changeset.notes, list)
+    return out.finish()
+
+
+def _divided(puts: Sequence[SetProperties]) -> Iterator[SetProperties]:
+    for put in puts:
+        if len(put.ids) <= PUT_ROWS_MAX or not isinstance(put.values, ListColumn):
+            yield put
+            continue
+        for start in range(0, len(put.ids), PUT_ROWS_MAX):
+            stop = start + PUT_ROWS_MAX
+            yield structs.replace(put, ids=put.ids[start:stop], values=put.values.slice(start, stop))
 
 
 def _read_ids(data: Value) -> IntArray:

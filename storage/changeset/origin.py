@@ -44,9 +44,9 @@ def join(origin: bytes, changeset: bytes) -> bytes:
     return b"".join(((MARK | len(origin) << 8).to_bytes(_HEAD, "little"), origin, changeset))
 
 
-def salted(payload: bytes, salt: bytes) -> bytes:
-    """Put ``SALT_BYTES`` random bytes before a payload."""
-    return b"".join((_SALTED, salt, payload))
+def salt_prefix(salt: bytes) -> bytes:
+    """Return what puts ``SALT_BYTES`` random bytes before a payload."""
+    return _SALTED + salt
 
 
 def split(payload: bytes) -> tuple[bytes, bytes]:

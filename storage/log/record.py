@@ -119,8 +119,8 @@ def encode(
     durable: int,
     committed: int,
     previous: int,
-) -> tuple[bytes, int]:
-    """Encode a record with the segment's checksum ``seed``; return its bytes and its checksum."""
+) -> tuple[tuple[bytes, ...], int]:
+    """Encode a record with the segment's checksum ``seed``; return its bytes in parts, and its checksum."""
     length = len(payload)
     body = _BODY.pack(
         kind,
@@ -139,7 +139,7 @@ def encode(
     )
     crc = crc32c(body, seed)
     padding = _PADDING[(HEADER_BYTES + length) % ALIGNMENT]
-    return b"".join((crc.to_bytes(4, "little"), b"\0", body, payload, padding)), crc
+    return (crc.to_bytes(4, "little"), b"\0", body, payload, padding), crc
 
 
 def payload_digest(payload: bytes) -> bytes:

@@ -11,12 +11,14 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
+from itertools import accumulate
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 from memoradb.core.outcomes import overdue
+from memoradb.core.pieces import HUGE
 
 from ..disk.vfs import File, Vfs
 from .archive import Archive
@@ -302,7 +304,7 @@ class LogWriter:
         if segment.offset + size > segment.end:
             self._roll(size)
         offset = segment.offset
-        raw, crc = encode(
+        parts, crc = encode(
             segment.seed,
             payload,
             hashed,
@@ -319,9 +321,12 @@ class LogWriter:
         )
         try:
             if self.gathers:
-                self._gathered.append(raw)
-            else:
-                segment.file.write_at(offset, raw)
+                self._gathered.append(b"".join(parts))
+            elif size < HUGE:
+                segment.file.write_at(offset, b"".join(parts))
+            else:  # a copy would double the memory of a large commit
+                for start, part in zip(accumulate(map(len, parts), initial=offset), parts, strict=False):
+                    segment.file.write_at(start, part)
         except StorageError:
             self._take_back(offset, size)
             raise

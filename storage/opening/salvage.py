@@ -480,7 +480,8 @@ class _Salvage:
             reader = LogReader(self._vfs, f"{self._source}/log", uuid, start=place, verify=True)
             for r in islice(reader.stream(), last - place.sequence):
                 about = (r.kind, r.group, r.sequence, r.index, r.term, r.time_us, r.transaction, r.durable, r.committed)
-                raw, crc = encode(header.seed, r.payload, r.digest, *about, crc)
+                parts, crc = encode(header.seed, r.payload, r.digest, *about, crc)
+                raw = b"".join(parts)
                 file.write_at(offset, raw)
                 offset += len(raw)
                 if r.sequence in groups:

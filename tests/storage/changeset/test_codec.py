@@ -30,6 +30,7 @@ from memoradb.storage.changeset.batch import Batch
 from memoradb.storage.changeset.compact import shape_of
 from memoradb.storage.changeset.origin import split
 from memoradb.storage.view import Element, IndexKind
+from tests.memql.work import peak_bytes
 from tests.storage.changesets import histories
 from tests.storage.workload import index, slots
 
@@ -56,6 +57,24 @@ def test_a_changeset_is_decoded_as_it_was_encoded_and_equal_ones_give_equal_byte
     assert isinstance(found.new_nodes[0].properties["x"], TypedColumn)
     assert found.delete_nodes.tolist() == [6, 7] and found.create_indexes == FULL.create_indexes
     assert FULL.size == 10 and not FULL.is_empty and Changeset().is_empty and Changeset().size == 0
+
+
+def test_a_large_write_is_logged_in_parts_and_encoded_without_a_second_copy(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.changeset.codec.PUT_ROWS_MAX", 100)
+    monkeypatch.setattr("memoradb.core.serde_values.HUGE", 1 << 16)
+    values = [row.to_bytes(2_000) for row in range(2_050)]
+    changed = SetProperties(Element.NODE, "x", np.arange(1_050), ListColumn(values[:1_050]))
+    unchanged = SetProperties(Element.NODE, "x", np.arange(1_050, 2_050), ListColumn(values[1_050:]), is_unchanged=True)
+    changeset = Changeset(properties=(changed, unchanged), origin=Origin("ada"))
+    raw = encode(changeset)
+    found = decode(raw)
+    rows = [
+        (id, value, put.is_unchanged)
+        for put in found.properties
+        for id, value in zip(put.ids.tolist(), put.values.values(), strict=True)
+    ]
+    assert rows == [(id, value, id >= 1_050) for id, value in enumerate(values)] and found.origin == changeset.origin
+    assert peak_bytes(lambda: encode(changeset, b"prefix")) < 1.5 * len(raw)
 
 
 def test_a_truncated_changeset_is_corruption() -> None:

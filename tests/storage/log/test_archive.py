@@ -1,6 +1,7 @@
 """Compression and removal of full segments."""
 
 import contextlib
+import random
 import threading
 
 import pytest
@@ -9,10 +10,13 @@ from memoradb.core.errors import CorruptionError, DiskFull, ForeignDirectory
 from memoradb.storage.disk.vfs_memory import Crashed, Fault
 from memoradb.storage.log.archive import RECORDS_AT_ONCE, Archive
 from memoradb.storage.log.place import LogPlace, place_of, segments
+from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.segment import HEADER_BYTES, decode_header, segment_name, segment_numbers
+from tests.memql.work import peak_bytes
 from tests.storage.log.log_disk import (
     FIRST,
     PAYLOADS,
+    UUID,
     a_consensus_writer,
     a_disk,
     a_writer,
@@ -48,6 +52,36 @@ def test_full_segments_are_compressed_and_read_as_before() -> None:
     write(writer, b"more")
     writer.close()
     assert read(vfs.crash())[1] == [*payloads, b"more"]
+
+
+def test_a_long_compressed_segment_is_read_from_any_place_without_holding_all_of_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("open_segment.SEGMENT_BYTES", "open_segment.SEGMENT_BYTES_FIRST"):
+        monkeypatch.setattr(f"memoradb.storage.log.{name}", 4 << 20)
+    vfs, rng = a_disk(), random.Random(1)
+    writer = a_writer(vfs)
+    payloads = [rng.randbytes(100) * rng.choice((1, 300, 1_500)) for _ in range(90)]
+    places = []
+    for payload in payloads:
+        places.append(writer.place)
+        write(writer, payload)
+    writer.tend()
+    header = decode_header(vfs.map(FIRST), FIRST)
+    assert header.compressed and header.bytes > 3 << 20
+    for first in (0, 1, 40):
+        assert read(vfs, places[first])[1] == payloads[first:]
+    assert peak_bytes(lambda: all(LogReader(vfs, "/log", UUID).records(upto=40))) < 2 << 20
+    writer.close()
+
+
+def test_a_huge_record_is_written_in_parts_and_read_as_any_other(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.log.writer.HUGE", 0)
+    vfs = a_disk()
+    writer = a_writer(vfs)
+    write(writer, *PAYLOADS)
+    writer.close()
+    assert read(vfs.crash())[1] == PAYLOADS
 
 
 def test_a_damaged_byte_of_a_compressed_segment_is_noticed_or_harmless() -> None:

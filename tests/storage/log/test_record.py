@@ -43,7 +43,8 @@ def encoded(record: Record, seed: int) -> tuple[bytes, int]:
     """Return a record's encoding and checksum."""
     r = record
     positions = r.sequence, r.index, r.term, r.time_us, r.transaction, r.durable, r.committed, r.previous
-    return encode(seed, r.payload, r.digest, r.kind, r.group, *positions)
+    parts, crc = encode(seed, r.payload, r.digest, r.kind, r.group, *positions)
+    return b"".join(parts), crc
 
 
 @given(records, st.integers(0, 2**32 - 1), st.binary(max_size=40))
