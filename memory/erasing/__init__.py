@@ -1,6 +1,6 @@
 """Erase memories with all that came of them. ``db.erase`` does the erasing; this package decides what goes.
 
-- ``past`` reads every version of the memory graph, including deleted nodes.
+- ``versions`` reads every version of the memory graph, including deleted nodes, and ``past`` searches them.
 - ``selecting`` applies the conditions, and ``choosing`` adds the nodes derived from the selected ones.
 - ``items`` has the rules for the items of the LangGraph store.
 - ``waiting`` adds the prompts that the hook has not captured yet, and marks the turns that are still running.

@@ -7,6 +7,8 @@ from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Final
 from unicodedata import normalize
 
+from pyroaring import BitMap64
+
 from memoradb.core.pieces import checked
 
 from ..graph.erased import Mark
@@ -21,7 +23,7 @@ from ..schema import RESTS_ON
 from ..text.contact_details import details_in
 from ..text.whole_words import Words
 from .items import in_namespace
-from .past import Node, Past
+from .past import Node, Past, ids_of
 
 QUOTE_MIN: Final = 16
 """The fewest characters of a text that others do not repeat by chance."""
@@ -98,7 +100,7 @@ class Choice:
         self._words = Words(text or "")
         self.is_in = self._words.are_near if within_words else self._words.are_in
         """Tells whether a text contains the selected one."""
-        self._near: set[int] = set()
+        self._near = BitMap64()
         self.stripped: dict[Node, list[str]] = {}
         """The nodes that stay, with the properties of theirs that have held the text."""
         self.marks: list[Mark] = []
@@ -110,7 +112,7 @@ class Choice:
         """Return whether one of some texts contains the selected one."""
         return any(map(self.is_in, texts))
 
-    def select(self, ids: set[int]) -> None:
+    def select(self, ids: BitMap64) -> None:
         """Add those of some nodes that have had the text, if there is one, and what came of them."""
         if self.text:
             self._select_by_text(ids)
@@ -119,7 +121,7 @@ class Choice:
         self.take(())
         self.take_unused()
 
-    def _select_by_text(self, ids: set[int]) -> None:
+    def _select_by_text(self, ids: BitMap64) -> None:
         past, words = self.past, self._words
         self._near = self._with_text(ids, words.are_near)
         found = self._with_text(self._near, self.is_in)
@@ -145,20 +147,20 @@ class Choice:
         others = Counter(node.texts()) - Counter(node.texts(key))
         return self.matches(node.texts(key)) and not self.matches(others)
 
-    def _with_text(self, ids: set[int], test: Callable[[str], bool]) -> set[int]:
+    def _with_text(self, ids: BitMap64, test: Callable[[str], bool]) -> BitMap64:
         found = self.past.search(ids, test)
         if len(plain(self.text or "")) >= KEY_MIN:  # a program may have chosen a key that looks like a hash
             memories = ids & self.past.ids("Memory")
             found |= self.past.search(memories, lambda key: not key.startswith(KEY_PREFIX) and test(key), "key")
         return found
 
-    def spared(self) -> set[int]:
+    def spared(self) -> BitMap64:
         """Return the ids of the nodes that stay because they have the text only inside a word or with other accents."""
-        return self._near.difference(node.id for node in (*self.going, *self.stripped))
+        return self._near - ids_of((*self.going, *self.stripped))
 
     def spared_spaces(self) -> list[str]:
         """Return the spaces that keep memories although their names have the text as a word."""
-        return sorted(filter(self._words.are_in, self.past.strings(self.staying("Memory"), "space")))
+        return sorted(set(filter(self._words.are_in, self.past.strings(self.staying("Memory"), "space"))))
 
     def is_near(self, text: str) -> bool:
         """Return whether a text contains the selected one, even if only inside a word or with other accents."""
@@ -179,9 +181,9 @@ class Choice:
         """Return the memories that go."""
         return [node for node in self.going if node.kind == "Memory"]
 
-    def staying(self, *kinds: str, spaces: Container[str] | None = None) -> set[int]:
+    def staying(self, *kinds: str, spaces: Container[str] | None = None) -> BitMap64:
         """Return the ids of the nodes of some kinds that are not chosen, also of deleted ones."""
-        return self.past.ids(*kinds, spaces=spaces).difference(node.id for node in self.going)
+        return self.past.ids(*kinds, spaces=spaces) - ids_of(self.going)
 
     def _add(self, nodes: Iterable[Node], why: str) -> list[Node]:
         new = [node for node in dict.fromkeys(nodes) if node not in self.going]
@@ -189,9 +191,16 @@ class Choice:
         return new
 
     def _follow(self, waiting: list[Node]) -> None:
-        for node in waiting:
+        while waiting:
+            waiting = self._add_derived(waiting)
+
+    def _add_derived(self, nodes: list[Node]) -> list[Node]:
+        """Add what came directly of some chosen nodes, and return what is new."""
+        self.past.neighbours_of([node for node in nodes if node.kind in ("Memory", *_TRACE)])  # reads them at once
+        added: list[Node] = []
+        for node in checked(nodes):
             if node.kind in _TRACE:
-                waiting += self._add((end for end in node.neighbours() if end.kind in _TRACE), "its trace")
+                added += self._add((end for end in node.neighbours() if end.kind in _TRACE), "its trace")
             if node.kind != "Memory":
                 continue
             resting = node.ends(*RESTS_ON, outgoing=False)
@@ -205,7 +214,7 @@ class Choice:
             if self._is_unseen:
                 merged = (old for old in merged if old.last("content") in node.texts("content"))
             for why, some in (
-                ("a summary of it", (one for one in resting if "Summary" in one.labels)),
+                ("a summary of it", (one for one in resting if one.is_summary)),
                 ("distilled from it", (one for one in resting if "distilled" in one.values)),
                 ("a correction of it", corrections),
                 ("the answer to it", answers),
@@ -217,21 +226,22 @@ class Choice:
                 ("its wording", (one for one in node.ends("FROM", outgoing=True) if one.kind == "Episode")),
                 ("its trace", node.ends("DECIDED", outgoing=False)),
             ):
-                waiting += self._add(some, why)
+                added += self._add(some, why)
+        return added
 
     def _quoting(self) -> Iterator[Node]:
         """Yield the summaries, findings, episodes and steps that repeat a whole text without a link to it."""
         past = self.past
-        memories = past.labelled("Summary") | _replies(past)
+        memories = past.summaries | _replies(past)
         return self._repeating(past.ids("Episode", *_TRACE) | (memories & past.ids("Memory")))
 
     def quotes(self) -> Quotes:
         """Return the texts of the memories that go."""
         return Quotes(self.memories())
 
-    def _repeating(self, ids: set[int]) -> Iterator[Node]:
+    def _repeating(self, ids: BitMap64) -> Iterator[Node]:
         quotes, past = self.quotes(), self.past
-        found = past.search(ids & self.staying(spaces=quotes.spaces), quotes.spaces_quoted_by)
+        found = past.search(past.in_spaces(ids - ids_of(self.going), quotes.spaces), quotes.spaces_quoted_by)
         return (node for node in checked(past.in_order(found)) if quotes.are_in(node.texts(), node.space))
 
     def _same_wordings(self) -> Iterator[Node]:
@@ -251,9 +261,10 @@ class Choice:
         memories, left = self.memories(), self.staying("Memory")
         going_ids = {node.id for node in going}
         unused: list[Node] = []
-        for end in dict.fromkeys(end for node in memories for end in node.neighbours()):
-            is_name = end.kind in ("Session", "Entity", "Concept")
-            if is_name and all(link.end in going_ids for link in end.links) and not end.is_shared:
+        ends = [end for end in past.neighbours_of(memories) if end.kind in ("Session", "Entity", "Concept")]
+        past.read_links(end.id for end in ends)
+        for end in ends:
+            if all(link.end in going_ids for link in end.links) and not end.is_shared:
                 unused.append(end)
         yield from unused
         names = [node for node in (*unused, *going) if node.kind == "Entity"]
@@ -263,15 +274,17 @@ class Choice:
                 yield entity
         for kind, key, names in (("Predicate", "predicate", ("name",)), ("MemoryProject", "project", ("project",))):
             lost = {name for node in memories for name in node.texts(key)}
-            lost -= past.strings(left, key)
+            lost.difference_update(past.strings(left, key) if lost else ())
             yield from past.in_order(past.search(past.ids(kind), lost.__contains__, *names))
         emptied = {source_in(entry) for node in memories for entry in node.texts("sources")}
-        emptied.difference_update(map(source_in, past.strings(left, "sources")))
-        yield from (node for node in past.of("MemorySource") if node.last("id") in emptied)
+        emptied.difference_update(map(source_in, past.strings(left, "sources")) if emptied else ())
+        yield from past.in_order(past.where(past.ids("MemorySource"), "id", emptied.__contains__))
         ids = {id for node in memories for id in node.texts("id")}
         sessions = {(node.last("id"), node.space) for node in unused if node.kind == "Session"}
-        for run in past.of("Distillation"):  # the other runs stay, so that their messages are not distilled again
-            if not ids.isdisjoint(run.texts("judged")) or (run.last("session"), run.space) in sessions:
+        runs = past.ids("Distillation")  # the other runs stay, so that their messages are not distilled again
+        judging = past.search(runs, ids.__contains__, "judged")
+        for run in past.in_order(judging | past.where(runs, "session", {id for id, _ in sessions}.__contains__)):
+            if run.id in judging or (run.last("session"), run.space) in sessions:
                 yield run
 
     def related(self) -> dict[Node, str]:
@@ -285,28 +298,30 @@ class Choice:
             found |= dict.fromkeys(replies, "the assistant's next message")
             found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=False), RESTS_ON_IT)
             found |= dict.fromkeys(node.ends("COPIED_FROM", outgoing=True), "the original of this copy")
-            if "distilled" in node.values or "Summary" in node.labels:
+            if "distilled" in node.values or node.is_summary:
                 found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=True), "its source")
             merged = (kept for kept in node.ends("SUPERSEDES", outgoing=False) if _is_merged(node, kept))
             found |= dict.fromkeys(merged, "it was merged into this")
-        return {node: found[node] for node in self.past.in_order(left.intersection(node.id for node in found))}
+        return {node: found[node] for node in self.past.in_order(left & ids_of(found))}
 
-    def _with_same_details(self, ids: set[int]) -> Iterator[Node]:
+    def _with_same_details(self, ids: BitMap64) -> Iterator[Node]:
         by_space: dict[str, set[object]] = {}
         for node in self.memories():
             for text in node.texts("content"):
                 for detail in details_in(text):
                     by_space.setdefault(node.space, set()).add(detail)
-        among = ids & self.past.ids("Memory", spaces=by_space)
-        for node in checked(self.past.in_order(self.past.search(among, details_in, "content"))):
+        sought = set[object]().union(*by_space.values())
+        found = self.past.search(self.past.in_spaces(ids, by_space), lambda text: sought & details_in(text), "content")
+        for node in checked(self.past.in_order(found)):
             if not by_space[node.space].isdisjoint(details_in(str(node.last("content")))):
                 yield node
 
 
-def _replies(past: Past) -> set[int]:
+def _replies(past: Past) -> BitMap64:
     """Return the ids of what an assistant answered with. Before the upgrade, only a ``branch`` shows that."""
-    replies = {id for id, message in past.latest("message").items() if message in REPLIES}
-    return replies | (past.having("branch") - past.having("message"))
+    memories = past.ids("Memory")
+    branched = past.having(memories, "branch")
+    return past.where(memories, "message", REPLIES.__contains__) | (branched - past.having(branched, "message"))
 
 
 def _are_versions(one: Node, other: Node) -> bool:

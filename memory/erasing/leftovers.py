@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Any, Final
 
+from pyroaring import BitMap64
+
 from memoradb.core.pieces import checked
 
 from ..call import Call
@@ -35,7 +37,8 @@ def mentioning(choice: Choice, names: set[str], space: str | None) -> dict[Node,
     past, left = choice.past, choice.staying("Memory", spaces=None if space is None else {space})
     found = past.search(left, any_part.are_in)
     for named in past.nodes(past.search(past.ids(), any_part.are_in, "name")):
-        found.update(left.intersection(named.end_ids("ABOUT", outgoing=False)))
+        found |= left & BitMap64(named.end_ids("ABOUT", outgoing=False))
+    past.read_links(found)
     for node in checked(past.in_order(found)):
         linked = (str(end.last("name")) for end in node.ends("ABOUT", outgoing=True))
         said = " | ".join((*node.texts(), *linked))

@@ -1,38 +1,32 @@
-"""Every version of the memory graph that the history retains, held in memory for one erasure.
+"""Search every version of the memory graph that the history retains, for one erasure.
 
-The values are kept in one column for each property, and are searched there. A ``Node`` is built only when it is asked
-for, so an erasure pays for objects only where it finds something.
+Sets of nodes are bitmaps of their ids, and values are searched a piece of a column at a time. A ``Node`` is built only
+when it is asked for, so an erasure pays for objects only where it finds something.
 """
 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from itertools import chain, compress, islice
-from typing import Any, Final, NamedTuple
+from types import NoneType
+from typing import Any, Final
 
-import numpy as np
-from pyroaring import BitMap
+from pyroaring import BitMap64
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column
-from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.columns import ConstantColumn, TypedColumn
 from memoradb.core.pieces import checked
+from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.memql.past import History
-from memoradb.storage.changeset import Changeset
-from memoradb.storage.erasure.receipts import erasures, ids_of
-from memoradb.storage.erasure.reused import ErasedIds
-from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..model.conversation import session_in
 from ..model.former import FORMER, former_in
-from ..schema import BOOKKEEPING, ITEM, REQUIRED
+from ..schema import ITEM, REQUIRED
 from ..text.whole_words import without_escapes
+from .versions import KINDS, Link, Piece, Versions
 
-_KINDS: Final = REQUIRED | {ITEM: ("namespace", "key", "value")}
 _CODES: Final = frozenset(
     (
         *("id", "key", "keys", "left_out", "digests", "job", "last", "turn", "status", "source", "role", "client"),
@@ -50,25 +44,16 @@ _HASH: Final = re.compile(r"[0-9a-f]{16,}|^(?:split|import):|^(?=.*[a-z])(?=.+[A
 """Finds the keys that the memory layer makes itself."""
 
 
-class Link(NamedTuple):
-    """A relationship that a node has or has had."""
-
-    type: str
-    is_outgoing: bool
-    end: int
-    """The id of the other endpoint."""
-
-
 class Node:
     """A node with all values that its properties have had, oldest first."""
 
-    def __init__(self, past: Past, id: int, labels: tuple[str, ...], kind: str, is_deleted: bool) -> None:
+    def __init__(self, past: Past, id: int, kind: str, values: dict[str, list[Any]]) -> None:
         self._past = past
         self.id = id
-        self.labels = labels
         self.kind = kind
-        self.is_deleted = is_deleted
-        self.values: dict[str, list[Any]] = {}
+        self.values = values
+        self.is_deleted = id in past.deleted
+        self.is_summary = id in past.summaries
 
     @cached_property
     def links(self) -> list[Link]:
@@ -152,69 +137,40 @@ def _strings_in(key: str, value: object) -> Sequence[str]:
     return ()
 
 
-class _Rows:
-    """Finds the rows that have an id, in the order in which they were added."""
-
-    def __init__(self, ids: Sequence[int]) -> None:
-        unsorted = np.array(ids, dtype=np.int64)
-        self._order = np.argsort(unsorted, kind="stable")
-        self._ids = unsorted[self._order]
-
-    def of(self, ids: Sequence[int]) -> list[int]:
-        rows: list[int] = []
-        starts, stops = self._ids.searchsorted(ids).tolist(), self._ids.searchsorted(ids, "right").tolist()
-        for start, stop in zip(starts, stops, strict=True):
-            if start < stop:
-                rows += self._order[start:stop].tolist()
-        return rows
-
-
-class _Versions:
-    """All values that were written to one property, oldest first."""
-
-    def __init__(self) -> None:
-        self.ids: list[int] = []
-        self.values: list[Any] = []
-        self.first_rows: dict[int, int] = {}
-        """For the ids whose earlier rows do not count."""
-
-    def close(self) -> None:
-        """Drop the rows that do not count."""
-        if self.first_rows:
-            counts = [row >= self.first_rows.get(id, 0) for row, id in enumerate(self.ids)]
-            self.ids, self.values = list(compress(self.ids, counts)), list(compress(self.values, counts))
-
-    @cached_property
-    def rows(self) -> _Rows:
-        return _Rows(self.ids)
-
-    @cached_property
-    def latest(self) -> dict[int, Any]:
-        return dict(zip(self.ids, self.values, strict=True))
+def _strings_of(piece: Piece) -> tuple[list[int], list[Any]]:
+    """Return two lists with a row for each string in some values: the node's id, and the string or None."""
+    key, ids, column = piece
+    is_null = isinstance(column, ConstantColumn) and column.value is None
+    if is_null or isinstance(column, (TypedColumn, TemporalColumn)):
+        return [], []
+    values = column.values()
+    if key not in _JSON and set(map(type, values)) <= {str, NoneType}:
+        return ids, values
+    owners: list[int] = []
+    texts: list[str] = []
+    for id, value in zip(ids, values, strict=True):
+        for text in () if value is None else _strings_in(key, value):
+            owners.append(id)
+            texts.append(text)
+    return owners, texts
 
 
 class Past:
     """The memory layer's nodes and LangGraph's items in the spaces that the caller may write, unless already erased."""
 
     def __init__(self, call: Call, history: History) -> None:
-        self._labels: dict[int, tuple[str, ...]] = {}
-        self._kinds: dict[str, set[int]] = {kind: set() for kind in _KINDS}
-        self.deleted: set[int] = set()
-        self._versions = defaultdict[str, _Versions](_Versions)
-        self._link_types: list[str] = []
-        self._link_ends: list[int] = []
-        """The source and then the target of each relationship."""
+        versions = self._versions = Versions(call, history)
+        self.deleted = versions.deleted
+        self.summaries = versions.summaries
+        self.reasons = versions.reasons
         self._nodes: dict[int, Node] = {}
-        self._strings: dict[str, tuple[list[int], list[str]]] = {}
-        self.reasons: list[tuple[int, str, set[int]]] = []
-        """The number, the reason and the written nodes of each transaction that has a reason."""
-        self._erased = self._read_history(call, history)
-        self.reasons = [reason for reason in self.reasons if self._erased.isdisjoint(reason[2])]
-        self._admitted = self._admit(call)
-        self._link_rows = _Rows(self._link_ends)
+        self._links: dict[int, list[Link]] = {}
+        self._kinds = {kind: self._admit(call, kind) for kind in KINDS}
+        self._admitted = self.ids()
         # Other programs have sessions too. Ours have held a memory.
-        unproven = self._kinds["Session"] - self.having("last")
-        self._kinds["Session"] -= {id for id in unproven if not self.links_of(id)}
+        unproven = self._kinds["Session"] - self.having(self._kinds["Session"], "last")
+        self.read_links(unproven)
+        self._kinds["Session"] -= BitMap64(id for id in unproven if not self.links_of(id))
 
     @staticmethod
     def read(call: Call) -> Past:
@@ -222,37 +178,55 @@ class Past:
         assert call.context.past is not None, "memories are in a database"
         return call.context.past.history.read_whole(partial(Past, call))
 
+    def _admit(self, call: Call, kind: str) -> BitMap64:
+        """Return the nodes of a kind, without those of other programs, and those that the caller may not write."""
+        ids = self._versions.kinds[kind]
+        for key in KINDS[kind]:
+            ids = self.having(ids, key)
+        rights = call.context.caller.spaces
+        return ids if rights is None else self.in_spaces(ids, rights.write)
+
     # --- by columns
 
-    def ids(self, *kinds: str, spaces: Container[str] | None = None) -> set[int]:
+    def ids(self, *kinds: str, spaces: Container[str] | None = None) -> BitMap64:
         """Return the ids of the nodes of some kinds, or of the memory layer, whose latest space is in ``spaces``."""
-        ids = set[int]().union(*(self._kinds[kind] for kind in kinds or REQUIRED))
-        if spaces is None:
-            return ids
-        latest = self.latest("space")
-        return {id for id in ids if str(latest.get(id) or "") in spaces}
+        ids = BitMap64().union(*(self._kinds[kind] for kind in kinds or REQUIRED))
+        return ids if spaces is None else self.in_spaces(ids, spaces)
 
-    def latest(self, key: str) -> Mapping[int, Any]:
-        """Return the latest value of a property, by the node's id."""
-        return self._versions[key].latest
+    def in_spaces(self, among: BitMap64, spaces: Container[str]) -> BitMap64:
+        """Return those of some ids whose latest space is in ``spaces``."""
+        return self.where(among, "space", lambda space: str(space or "") in spaces)
 
-    def having(self, key: str) -> set[int]:
-        """Return the ids of the nodes that have ever had a property."""
-        versions = self._versions[key]
-        return {id for id, value in zip(versions.ids, versions.values, strict=True) if value is not None}
+    def latest(self, among: BitMap64, key: str) -> Iterator[tuple[list[int], list[Any]]]:
+        """Yield some ids in pieces, with the latest value of a property for each."""
+        return ((piece.ids, piece.column.values()) for piece in self._versions.latest(among, key))
 
-    def labelled(self, label: str) -> set[int]:
-        """Return the ids of the nodes that have a label."""
-        return {id for id, labels in self._labels.items() if label in labels}
+    def where(self, among: BitMap64, key: str, test: Callable[[Any], object]) -> BitMap64:
+        """Return those of some ids whose latest value of a property, which may be None, passes a test."""
+        found = BitMap64()
+        for ids, values in self.latest(among, key):
+            if set(map(type, values)) <= {str, NoneType}:
+                found.update(compress(ids, map(set(filter(test, set(values))).__contains__, values)))
+            else:
+                found.update(compress(ids, map(test, values)))
+        return found
 
-    def strings(self, among: set[int], key: str) -> set[str]:
-        """Return the strings in all versions of a property of some nodes."""
-        owners, texts = self._strings_of(key)
-        return set(compress(texts, map(among.__contains__, owners)))
+    def having(self, among: BitMap64, key: str) -> BitMap64:
+        """Return those of some ids that have ever had a property."""
+        found = BitMap64()
+        for _, ids, column in self._versions.every_value(among, [key]):
+            nulls = column.nulls()
+            found.update(ids if nulls is None else compress(ids, (~nulls).tolist()))
+        return found
 
-    def search(self, among: set[int], test: Callable[[str], object], *keys: str) -> set[int]:
+    def strings(self, among: BitMap64, key: str) -> Iterator[str]:
+        """Yield the strings in all versions of a property of some nodes. Some may be repeated."""
+        for piece in self._versions.every_value(among, [key]):
+            yield from _distinct(_strings_of(piece)[1])
+
+    def search(self, among: BitMap64, test: Callable[[str], object], *keys: str) -> BitMap64:
         """Return those of some ids for which one of ``Node.texts(*keys)`` passes a test."""
-        found: set[int] = set()
+        found = BitMap64()
         if not among:
             return found
         if not keys:
@@ -260,32 +234,16 @@ class Past:
             found.update(node.id for node in self.nodes(of_sessions) if any(map(test, node.texts())))
             found |= self.search(among & self._with_chosen_keys, lambda key: _is_chosen(key) and test(key), "key")
             found |= self.search(among & self._kinds[ITEM], test, "key")
-        for key in keys or self._versions.keys() - _CODES - {"session"}:
+        for piece in self._versions.every_value(among, keys or self._versions.keys() - _CODES - {"session"}):
+            owners, texts = _strings_of(piece)
             # Most properties repeat a few strings, and each is tested once.
-            if passed := set(filter(test, checked(self.strings(among, key)))):
-                owners, texts = self._strings_of(key)
+            if passed := set(filter(test, checked(_distinct(texts)))):
                 found.update(compress(owners, map(passed.__contains__, texts)))
-        return found & among
+        return found
 
     @cached_property
-    def _with_chosen_keys(self) -> set[int]:
+    def _with_chosen_keys(self) -> BitMap64:
         return self.search(self._kinds["Memory"], _is_chosen, "key")
-
-    def _strings_of(self, key: str) -> tuple[list[int], list[str]]:
-        """Return two lists with a row for each string in the versions of a property: the node's id, and the string."""
-        if key not in self._strings:
-            versions = self._versions[key]
-            types = set(map(type, versions.values))
-            owners, texts = [], []
-            if types == {str} and key not in _JSON:
-                owners, texts = versions.ids, versions.values
-            elif any(issubclass(found, (str, list, bytes)) for found in types):
-                for id, value in zip(versions.ids, versions.values, strict=True):
-                    for text in _strings_in(key, value):
-                        owners.append(id)
-                        texts.append(text)
-            self._strings[key] = owners, texts
-        return self._strings[key]
 
     def links_of(self, id: int) -> list[Link]:
         """Return a node's relationships with the other nodes of the past."""
@@ -293,155 +251,63 @@ class Past:
 
     def is_shared(self, id: int) -> bool:
         """Return whether a node has been linked to one that is neither part of the past nor erased."""
-        return any(link.end not in self._admitted and link.end not in self._erased for link in self._all_links(id))
+        ends = BitMap64(link.end for link in self._all_links(id))
+        return bool(ends - self._admitted - self._versions.erased)
 
     def outside_ends(self, id: int, type: str) -> set[int]:
         """Return the ids of the nodes that a node has pointed to by a type, even if they are not part of the past."""
-        return {link.end for link in self._all_links(id) if link.is_outgoing and link.type == type} - self._erased
+        ends = (link.end for link in self._all_links(id) if link.is_outgoing and link.type == type)
+        return {end for end in ends if end not in self._versions.erased}
 
     def _all_links(self, id: int) -> list[Link]:
-        types, ends = self._link_types, self._link_ends
-        return [Link(types[row // 2], row % 2 == 0, ends[row ^ 1]) for row in self._link_rows.of([id])]
+        if id not in self._links:
+            self.read_links([id])
+        return self._links[id]
+
+    def read_links(self, ids: Iterable[int]) -> None:
+        """Read the relationships of some nodes ahead of their use, which is far quicker than one by one."""
+        self._links |= self._versions.links_of(BitMap64(id for id in ids if id not in self._links))
 
     # --- as nodes
+
+    def neighbours_of(self, nodes: Sequence[Node]) -> list[Node]:
+        """Return all nodes that some have ever been linked to."""
+        self.read_links(node.id for node in nodes)
+        return self.nodes(dict.fromkeys(link.end for node in nodes for link in node.links))
 
     def of(self, *kinds: str, spaces: Container[str] | None = None) -> list[Node]:
         """Return the nodes of ``ids``. For memories and episodes, narrow the ids by their columns first."""
         return self.in_order(self.ids(*kinds, spaces=spaces))
 
-    def in_order(self, ids: set[int], limit: int | None = None) -> list[Node]:
+    def in_order(self, ids: BitMap64, limit: int | None = None) -> list[Node]:
         """Return some nodes by kind, and the oldest of each kind first."""
-        return self.nodes(islice((id for of_kind in self._kinds.values() for id in sorted(ids & of_kind)), limit))
+        return self.nodes(islice(chain.from_iterable(ids & of_kind for of_kind in self._kinds.values()), limit))
 
     def nodes(self, ids: Iterable[int]) -> list[Node]:
         """Return the nodes with some ids of the past. Each id always gives the same object."""
         ids = list(ids)
-        if new := [id for id in dict.fromkeys(ids) if id not in self._nodes]:
-            self._build(new)
+        if new := [id for id in ids if id not in self._nodes]:
+            self._build(BitMap64(new))
         return [self._nodes[id] for id in ids]
 
-    def _build(self, ids: list[int]) -> None:
-        for id in checked(ids):
-            labels = self._labels[id]
-            self._nodes[id] = Node(self, id, labels, _kind_of(labels) or "", id in self.deleted)
-        for key, versions in checked(list(self._versions.items())):
-            for row in versions.rows.of(ids):
-                values, value = self._nodes[versions.ids[row]].values, versions.values[row]
-                if value is not None or key in values:
-                    values.setdefault(key, []).append(value)
-
-    # --- reading the history
-
-    def _read_history(self, call: Call, history: History) -> set[int]:
-        """Read all versions, and return the ids of the nodes that are erased already."""
-        latest = call.state.engine.storage.snapshot()
-        erased = ErasedIds(history, latest)
-        # If a receipt has the id of a live node, an earlier release may have purged its creation from the log.
-        named, _ = ids_of(erasures(latest.notes))
-        slots = latest.slots_of_ids(Element.NODE, named)
-        self._read_nodes(latest, BitMap(slots[slots >= 0].tolist()))
-        reused = set(self._labels)
-        present = None
-        if horizon := history.horizon:
-            try:
-                self._read(history.at(horizon))
-            except HistoryUnavailable:  # a database in memory keeps the latest changes, but no state before them
-                self._read(present := history.at(call.context.position))
-        for commit in history.changes(horizon, call.context.position):
-            call.context.check()
-            erased.follow(commit.changeset)
-            self._apply(commit.changeset)
-            if (origin := commit.changeset.origin) and origin.reason:
-                self.reasons.append((commit.transaction, origin.reason, _written(commit.changeset)))
-        if present is not None:  # again, so that these values are the last
-            self._read(present)
-        self.deleted -= reused
-        for versions in self._versions.values():
-            versions.close()
-        return erased.nodes
-
-    def _admit(self, call: Call) -> set[int]:
-        """Leave out the erased nodes, those of other programs, and those that the caller may not write."""
-        rights = call.context.caller.spaces
-        having = {key: self.having(key) for key in {*chain(*_KINDS.values())}}
-        for kind, keys in _KINDS.items():
-            ids = self._kinds[kind] if rights is None else self.ids(kind, spaces=rights.write)
-            self._kinds[kind] = ids.intersection(*(having[key] for key in keys)) - self._erased
-        return self.ids()
-
-    def _read_nodes(self, view: GraphView, only: BitMap | None = None) -> None:
-        for label in _KINDS:
-            labelled = view.nodes_with_label(label)
-            slots = slots_of(labelled if only is None else labelled & only)
-            ids = view.ids(Element.NODE, slots).tolist()
-            for slot, id in zip(slots.tolist(), ids, strict=True):
-                if id not in self._labels:
-                    self._labels[id] = view.node_labels(slot)
-                    self._kinds[label].add(id)
-            self._put(ids, view.all_properties(Element.NODE, slots))
-
-    def _read(self, view: GraphView) -> None:
-        self._read_nodes(view)
-        slots = view.relationships()
-        sources, targets = (view.ids(Element.NODE, ends).tolist() for ends in view.endpoints(slots))
-        self._link(view.relationship_type(slots), sources, targets)
-
-    def _apply(self, changes: Changeset) -> None:
-        for new in changes.new_nodes:
-            if kind := _kind_of(new.labels):
-                ids = range(new.first_id, new.first_id + new.count)
-                if known := self._labels.keys() & ids:
-                    self._start_again(known)
-                self._labels.update(dict.fromkeys(ids, new.labels))
-                self._kinds[kind].update(ids)
-                self._put(ids, new.properties)
-        for put in changes.properties:
-            if put.element is Element.NODE and not self._labels.keys().isdisjoint(ids := put.ids.tolist()):
-                self._put(ids, {put.key: put.values})
-        for links in changes.new_relationships:
-            self._link([links.type] * links.count, links.sources.tolist(), links.targets.tolist())
-        self.deleted.update(self._labels.keys() & changes.delete_nodes.tolist())
-
-    def _start_again(self, ids: set[int]) -> None:
-        """Disregard what was read under some ids before nodes are created with them."""
-        self.deleted -= ids
-        for of_kind in self._kinds.values():
-            of_kind.difference_update(ids)
-        for versions in self._versions.values():
-            versions.first_rows.update(dict.fromkeys(ids, len(versions.ids)))
-
-    def _put(self, ids: Sequence[int], columns: Mapping[str, Column]) -> None:
-        for key, column in columns.items():
-            if key not in BOOKKEEPING:
-                versions = self._versions[key]
-                versions.ids += ids
-                versions.values += column.values()
-
-    def _link(self, types: Collection[str], sources: Sequence[int], targets: Sequence[int]) -> None:
-        for type, source, target in zip(types, sources, targets, strict=True):
-            if source in self._labels or target in self._labels:
-                self._link_types.append(type)
-                self._link_ends += (source, target)
+    def _build(self, ids: BitMap64) -> None:
+        values = self._versions.values_of(ids)
+        for kind, of_kind in self._versions.kinds.items():
+            for id in ids & of_kind:
+                self._nodes[id] = Node(self, id, kind, values[id])
 
 
-def _kind_of(labels: Container[str]) -> str | None:
-    return next((label for label in _KINDS if label in labels), None)
+def ids_of(nodes: Iterable[Node]) -> BitMap64:
+    """Return the ids of some nodes."""
+    return BitMap64(node.id for node in nodes)
+
+
+def _distinct(texts: Iterable[Any]) -> set[str]:
+    distinct = set(texts)
+    distinct.discard(None)
+    return distinct
 
 
 def _is_chosen(key: str) -> bool:
     """Return whether a program may have chosen a memory's key, so that it can hold words."""
     return not _HASH.search(key)
-
-
-def _written(changes: Changeset) -> set[int]:
-    """Return the ids of the nodes that a transaction created, changed, linked or deleted."""
-    written = set(changes.delete_nodes.tolist())
-    for new in changes.new_nodes:
-        if _kind_of(new.labels):
-            written.update(range(new.first_id, new.first_id + new.count))
-    for put in changes.properties:
-        if put.element is Element.NODE:
-            written.update(put.ids.tolist())
-    for links in changes.new_relationships:
-        written.update(links.sources.tolist(), links.targets.tolist())
-    return written

@@ -155,7 +155,7 @@ def _marks_of_item(node: Node, source_names: Mapping[str, str]) -> Iterator[Mark
 def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
     """Yield the entities that have had an erased name among their aliases, with the aliases that they keep."""
     names = {(node.last("key"), node.space) for node in choice.going if node.kind == "Entity"}
-    for node in choice.past.in_order(choice.past.ids("Entity") & choice.past.having("aliases")):
+    for node in choice.past.in_order(choice.past.having(choice.past.ids("Entity"), "aliases")):
         lost = {one for one in node.texts("aliases") if (key_of(one), node.space) in names or choice.matches([one])}
         if lost:
             yield node, {"aliases": [one for one in node.last("aliases") or () if one not in lost] or None}

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import compress
 from typing import NamedTuple
+
+from pyroaring import BitMap64
 
 from memoradb.core.temporal import DateTime
 
@@ -15,6 +18,7 @@ from ..model.visibility import no_memory
 from ..schema import ITEM
 from .items import items_about
 from .past import Node, Past
+from .versions import KINDS
 
 
 class Conditions(NamedTuple):
@@ -28,7 +32,7 @@ class Conditions(NamedTuple):
     until: DateTime | None
 
 
-def selected(call: Call, past: Past, conditions: Conditions) -> set[int]:
+def selected(call: Call, past: Past, conditions: Conditions) -> BitMap64:
     """Return the ids of the nodes that satisfy all conditions."""
     space = conditions.space
     spaces = None if space is None else {space}
@@ -38,23 +42,24 @@ def selected(call: Call, past: Past, conditions: Conditions) -> set[int]:
     if conditions.ids:
         wanted = set(conditions.ids)
         nodes = past.search(memories, wanted.__contains__, "id")
-        if unknown := wanted - past.strings(nodes, "id"):
+        if unknown := wanted.difference(past.strings(nodes, "id")):
             raise no_memory(call, min(unknown))
     else:  # other programs give their `Memory` no key
-        nodes -= memories - past.having("key")
+        nodes -= memories - past.having(memories, "key")
     if conditions.about:
         nodes &= _about(past, conditions.about) | items_about(past, conditions.about)
     if conditions.session:
         nodes &= _in_session(past, conditions.session, space or "")
     if conditions.project:
-        project, projects = present_name(call, conditions.project, [space or ""]), past.latest("project")
+        project = present_name(call, conditions.project, [space or ""])
         names = {project, *names_under_other_homes(call, project)}
-        nodes = {id for id in nodes & memories if projects.get(id) in names}
+        nodes = past.where(nodes & memories, "project", names.__contains__)
     if conditions.until:
-        ids, times = list(nodes & memories), past.latest("at")
-        query = "UNWIND $times AS at RETURN at < $until"
-        rows = call.rows(query, times=[times.get(id) for id in ids], until=conditions.until)
-        nodes = {id for id, (is_older,) in zip(ids, rows, strict=True) if is_older}
+        older = BitMap64()
+        for ids, times in past.latest(nodes & memories, "at"):
+            rows = call.rows("UNWIND $times AS at RETURN at < $until", times=times, until=conditions.until)
+            older.update(compress(ids, (is_older for (is_older,) in rows)))
+        nodes = older
     return nodes
 
 
@@ -73,28 +78,29 @@ def _named(past: Past, keys: set[str]) -> list[Node]:
     return [node for node in found if node.last("key") in keys]
 
 
-def _about(past: Past, name: str) -> set[int]:
+def _about(past: Past, name: str) -> BitMap64:
     """Return the entities and concepts with a whole name, the memories about them, and what they said."""
-    key, speakers, spaces = key_of(name), past.latest("speaker"), past.latest("space")
+    key = key_of(name)
     # An alias holds only in its own space. In another, it may be another person's name.
     aliases = {(key_of(alias), node.space) for node in _named(past, {key}) for alias in node.last("aliases") or ()}
     keys = {key, *(alias for alias, _ in aliases)}
 
-    def is_meant(found: str, id: int) -> bool:
-        return found == key or (found, str(spaces.get(id) or "")) in aliases
+    def said_by(speaker_key: str) -> BitMap64:
+        return past.where(past.ids(*KINDS), "speaker", lambda speaker: speaker and key_of(str(speaker)) == speaker_key)
 
-    meant = {one: key_of(one) for one in set(map(str, filter(None, speakers.values()))) if key_of(one) in keys}
-    said = {id for id, speaker in speakers.items() if speaker and str(speaker) in meant}
-    found = {id for id in said if is_meant(meant[str(speakers[id])], id)}
+    found = said_by(key)
+    for alias, space in aliases:
+        found |= past.in_spaces(said_by(alias), {space})
     for node in _named(past, keys):
-        if is_meant(node.last("key"), node.id):
+        if node.last("key") == key or (node.last("key"), node.space) in aliases:
             found.update(node.end_ids("ABOUT", outgoing=False))
-            if all(str(spaces.get(link.end) or "") == node.space for link in node.links):
+            ends = BitMap64(link.end for link in node.links)
+            if past.in_spaces(ends, {node.space}) == ends:
                 found.add(node.id)
     return found
 
 
-def _in_session(past: Past, session: str, space: str) -> set[int]:
+def _in_session(past: Past, session: str, space: str) -> BitMap64:
     """Return the memories of a session, its repetitions of other memories, and its log of messages."""
     names = {session, session_in(session, space)}
     logs = {log_id(name.removesuffix(session_in("", space)), space or None) for name in names}

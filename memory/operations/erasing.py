@@ -27,6 +27,8 @@ from ..search.similar import SAME_SCORE_MIN, similar_to_each
 from ..text.whole_words import without_escapes
 
 if TYPE_CHECKING:
+    from pyroaring import BitMap64
+
     from ..erasing.choosing import Choice
     from ..erasing.past import Node, Past
 
@@ -129,7 +131,7 @@ def erase(
     from ..erasing import remains
     from ..erasing.choosing import RESTS_ON_IT, SELECTED, Choice  # loads NumPy
     from ..erasing.leftovers import mentioning, of_other_programs
-    from ..erasing.past import Past
+    from ..erasing.past import Past, ids_of
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
     from ..erasing.waiting import chosen_prompts, marks_of_turns
@@ -190,9 +192,9 @@ def erase(
     if has_remains and space is not None and choice.asked_in is not None:
         choice.asked_in.add(space)
     has_effect = bool(choice.going or others.total())
-    notes, gone = [UNREACHED], {node.id for node in (*choice.going, *choice.stripped)}
+    notes, gone = [UNREACHED], ids_of((*choice.going, *choice.stripped))
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
-        if gone.isdisjoint(written) and choice.matches([why]):
+        if not gone.intersect(written) and choice.matches([why]):
             notes.append(f"The reason of transaction {number} keeps the text until a memory that it changed is erased.")
     names = names_of(choice.past, about, space) if about else set[str]()
     mentions = mentioning(choice, names, space) if names else {}
@@ -321,7 +323,7 @@ def _items(choice: Choice) -> list[Affected]:
     return [Affected(str(n.last("id")), why, excerpt(str(n.last("value"))), n.space or None) for n, why in items]
 
 
-def _near_matches(choice: Choice, spared: set[int], named_spaces: list[str]) -> list[Affected]:
+def _near_matches(choice: Choice, spared: BitMap64, named_spaces: list[str]) -> list[Affected]:
     """List the first nodes that stay although they nearly match, each with the latest text that does."""
     listed: list[Affected] = []
     for node in choice.past.in_order(spared, LISTED_MAX):
@@ -336,12 +338,14 @@ def _near_matches(choice: Choice, spared: set[int], named_spaces: list[str]) -> 
     return listed
 
 
-def _take_repetitions(call: Call, choice: Choice, selected: set[int]) -> None:
+def _take_repetitions(call: Call, choice: Choice, selected: BitMap64) -> None:
     """Add the messages that repeat a selected memory, unless they are locked or on hold."""
+    from pyroaring import BitMap64
+
     from ..correcting.repeats import repetitions
     from ..erasing.choosing import REPEATS_IT  # these load NumPy
 
-    found: set[int] = set()
+    found = BitMap64()
     for node in choice.going:
         if node.id in selected and node.last("message") is None:  # a message takes its reply, and no other turn
             found.update(repetitions(call, node.last("id")))
@@ -393,7 +397,7 @@ def _of_other_machines(call: Call, *, is_by_text: bool, has_effect: bool, has_re
     return notes
 
 
-def _of_source(call: Call, past: Past, nodes: set[int], name: str, space: str | None) -> set[int]:
+def _of_source(call: Call, past: Past, nodes: BitMap64, name: str, space: str | None) -> BitMap64:
     """Return the memories of the source with this id or name. Its node goes with the last of them."""
     from ..erasing.remains import is_history_cut
     from ..transfer.sources import items_of, list_sources

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping
 from typing import Any, Final
 
+from pyroaring import BitMap64
+
 from ..call import Call
 from ..erasing.choosing import DELETED, RENEWABLE, Choice
 from ..erasing.past import Past
@@ -50,7 +52,7 @@ class Removal:
         choice = self._choice
         assert choice is not None, "the marked nodes come first"
         choice.take_unused(needed)
-        for node in choice.past.in_order(choice.past.ids(*KINDS) & purged.keys()):
+        for node in choice.past.in_order(choice.past.ids(*KINDS) & BitMap64(list(purged))):
             if node not in choice.going:
                 if purged[node.id]:
                     choice.stripped[node] = list(RENEWABLE.get(node.kind, ()))

@@ -158,6 +158,8 @@ def delete(call: Call, nodes: Iterable[int]) -> None:
 
 def follow(call: Call) -> None:
     """Erase or delete all that waits, as the other machine did. It must be the first write of its transaction."""
+    from pyroaring import BitMap64
+
     from ..erasing.choosing import Choice  # loads NumPy
     from ..erasing.past import Past
     from ..erasing.removing import remove
@@ -174,7 +176,7 @@ def follow(call: Call) -> None:
         marks = Erased(call)
         choice = Choice(Past.read(call), None, is_unseen=True)
         deleted = choice.past.search(choice.past.deleted, lambda id: by_id(id) in marks, "id")
-        choice.take(choice.past.in_order(erased | deleted))
+        choice.take(choice.past.in_order(deleted | BitMap64(erased)))
         choice.take_unused()
         remove(call, choice, REASON, marks)
     delete(call, (node.node for node in nodes if node.node not in erased))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import count, takewhile
@@ -424,11 +424,13 @@ class History:
 
     # --- changes
 
-    def changes(self, after: int, upto: int | None = None, *, values: bool = True) -> Iterator[Commit]:
+    def changes(
+        self, after: int, upto: int | None = None, *, values: bool = True, only: Container[int] | None = None
+    ) -> Iterator[Commit]:
         """Iterate over the commits in the position range (``after``, ``upto``], by default up to the latest.
 
         Resuming from the last position seen delivers every commit exactly once. Without ``values``, property columns
-        may be empty.
+        may be empty. With ``only``, the commits at other positions are skipped without being decoded.
 
         Raises:
             HistoryUnavailable: ``after`` is before the horizon.
@@ -436,7 +438,8 @@ class History:
         upto = self._last_position(upto)
         if after < min(upto, self._expired.position):
             raise forgotten(after, self.horizon)
-        return (_commit(entry, values) for entry in self._redacted(self._records.entries(after, upto)))
+        entries = self._redacted(self._records.entries(after, upto))
+        return (_commit(entry, values) for entry in entries if only is None or entry.position in only)
 
     def _last_position(self, upto: int | None) -> int:
         """Return the end of a range. A writer's own position may still be pending, and must not be passed over."""
