@@ -6,14 +6,16 @@ A stored record names the ends of relationships by their local ids: a name would
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
+from functools import cache
+from itertools import batched
 from typing import Any, Final, NamedTuple
 
 import msgspec
 import numpy as np
 
 from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import checked, slices
 from memoradb.core.serde import decode, encode
 from memoradb.storage.view import Element, GraphView
 
@@ -24,7 +26,7 @@ from ..model.cues import make_cue_index, with_stale_vectors
 from ..model.former import FORMER
 from ..schema import BOOKKEEPING, RENEWED, REQUIRED, make_schema
 from . import undecided
-from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, winners
+from .records import BORN, CLAIM, EMPTY, PIECE_NODES, Cell, Entry, Name, Record, winners
 from .state import State
 from .versions import Replaced
 
@@ -49,7 +51,7 @@ _UNLINK: Final = "UNWIND $ids AS id MATCH ()-[r]->() WHERE id(r) = id DELETE r"
 _LINK: Final = f"{_NODE} MATCH (end) WHERE id(end) = row[1] CREATE (n)-[r:$($type)]->(end) SET r = row[2]"
 
 _NO_NODE: Final = -1
-"""In place of an id: the end of a property's entry, or a node that is not created yet."""
+"""In place of an id: the end of a property's entry."""
 
 
 class _StoredEntry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -74,6 +76,7 @@ class _StoredRecord(msgspec.Struct, array_like=True, omit_defaults=True, forbid_
 
 
 _NO_RECORD: Final = _StoredRecord("", b"", [])
+_ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(_StoredRecord)
 
 
@@ -116,9 +119,9 @@ def claim_of(record: Record) -> dict[str, Any]:
     return decoded(winners(record)[CLAIM].value)
 
 
-def cells_of(record: Record) -> dict[str, Any]:
+def cells_of(record: Record, read: Callable[[bytes], Any] = decode) -> dict[str, Any]:
     """Return the values that count in a record, apart from relationships."""
-    return {field: decode(entry.value) for (field, end), entry in winners(record).items() if field and not end}
+    return {field: read(entry.value) for (field, end), entry in winners(record).items() if field and not end}
 
 
 def all_ids(call: Call) -> list[int]:
@@ -318,30 +321,27 @@ class Nodes:
     def write(self, records: Mapping[Name, Record], machines: Mapping[str, tuple[str, int]]) -> list[int]:
         """Make nodes say what their records say, and return those that changed. Ends must exist or be among them."""
         self._adopt_sessions(records.keys() - self.named.keys())
-        new: list[Node] = []
+        new: list[Name] = []
         differences: dict[int, dict[str, Any]] = {}
-        for name, record in checked(sorted(records.items())):
-            cells = cells_of(record)
-            labels, values = stored(cells)
-            node = self.named.get(name)
-            if node is None:
-                values |= self._origin(record, values, machines)
-                self.named[name] = Node(_NO_NODE, tuple(labels), values, name, recorded=b"", stored=[])
-                new.append(self.named[name])
-            elif cells != said(node.labels, node.values):
+        for name in checked(sorted(records)):
+            if (node := self.named.get(name)) is None:
+                new.append(name)
+            elif (cells := cells_of(records[name])) != said(node.labels, node.values):
+                labels, values = stored(cells)
                 differences[node.id] = _difference(node, values)
                 if set(labels) != set(node.labels):
                     self._call.rows(_RELABEL, id=node.id, old=list(node.labels), new=labels)
-        if any(node.values.get("space") for node in new):
+        if any(parts(name).space for name in checked(new)):
             make_schema_of_spaces(self._call)
         elif new:
             make_schema(self._call)
         if differences:
             self._call.rows(f"{_NODE} SET n += row[1]", rows=[[id, values] for id, values in differences.items()])
-        created = self._create(new)
+        for some in slices(new, PIECE_NODES):
+            self._create({name: records[name] for name in some}, machines)
         make_cue_index(self._call)
         relinked = self._link(records)
-        return [*differences, *created, *relinked]
+        return [*differences, *self.ids(new), *relinked]
 
     def _origin(
         self, record: Record, values: Mapping[str, Any], machines: Mapping[str, tuple[str, int]]
@@ -350,7 +350,7 @@ class Nodes:
         editors = values.get("edited_on")
         if "copy_of" in values and editors:  # any store may have made the copy, so the author of its text counts
             return {"received_from": editors[0] if editors[0] != self._state.machine else None}
-        birth = winners(record).get(BORN)
+        birth = max((entry for entry in record if entry.cell == BORN), default=None)
         if birth is None or birth.store == self._state.store:
             return {}
         machine, _ = machines.get(birth.store, (birth.store, 0))
@@ -373,18 +373,17 @@ class Nodes:
                 node.name = name
                 self.named[name] = node
 
-    def _create(self, nodes: list[Node]) -> list[int]:
-        """Create nodes, with one statement for each set of labels, and return their ids."""
-        batches: dict[tuple[str, ...], list[Node]] = defaultdict(list)
-        for node in nodes:
-            batches[node.labels].append(node)
-        ids: list[int] = []
+    def _create(self, records: Mapping[Name, Record], machines: Mapping[str, tuple[str, int]]) -> None:
+        """Create nodes, with one statement for each set of labels. ``named`` gets them without their properties."""
+        read = cache(decode)  # most values are repeated, and the transaction then holds each of them once
+        batches: dict[tuple[str, ...], dict[Name, dict[str, Any]]] = defaultdict(dict)
+        for name, record in checked(records.items()):
+            labels, values = stored(cells_of(record, read))
+            batches[tuple(labels)][name] = values | self._origin(record, values, machines)
         for labels, batch in batches.items():
-            rows: list[Any] = self._call.rows(_CREATE, labels=list(labels), rows=[node.values for node in batch])
-            for node, (id,) in zip(batch, rows, strict=True):
-                node.id = id
-                ids.append(id)
-        return ids
+            rows: list[Any] = self._call.rows(_CREATE, labels=list(labels), rows=list(batch.values()))
+            for name, (id,) in zip(batch, rows, strict=True):
+                self.named[name] = Node(id, labels, {}, name, recorded=b"", stored=[])
 
     def _link(self, records: Mapping[Name, Record]) -> set[int]:
         """Replace the relationships that differ from the records, and return the nodes that this affects."""
@@ -393,7 +392,8 @@ class Nodes:
         changed: set[int] = set()
         for name, record in records.items():
             node = self.named[name]
-            wanted = {cell: decoded(entry.value) for cell, entry in winners(record).items() if entry.end}
+            links = frozenset(entry for entry in record if entry.end)
+            wanted = {cell: decoded(entry.value) for cell, entry in winners(links).items()}
             for cell in sorted(wanted.keys() | node.links.keys()):
                 present = node.links.get(cell, [])
                 if _cell_value(present) == wanted.get(cell, []):
@@ -407,7 +407,8 @@ class Nodes:
         if obsolete:
             self._call.rows(_UNLINK, ids=obsolete)
         for type, rows in new.items():
-            self._call.rows(_LINK, type=type, rows=rows)
+            for some in slices(rows, PIECE_NODES):
+                self._call.rows(_LINK, type=type, rows=some)
         return changed
 
     def find_ends(self, records: Iterable[Record]) -> None:
@@ -417,15 +418,21 @@ class Nodes:
             ends.extend(entry.end for entry in record if entry.end)
         self.find(ends)
 
-    def save(self, records: Mapping[Name, Record], replaced: Mapping[Name, Replaced]) -> None:
-        """Store records with their nodes, and remove the stale ones."""
-        rows: list[Any] = [[id, None] for id in self.stale if not self._heads[id].name]
-        self.find_ends(records.values())
-        for name, record in checked(records.items()):
-            entries = [self._with_id(entry) for entry in sorted(record)]
-            counts = dict(replaced.get(name, self.named[name].replaced))
-            encoded = msgspec.msgpack.encode(_StoredRecord(self._state.member, name, entries, counts))
-            rows.append([self.named[name].id, encoded])
+    def save(self, records: Iterable[tuple[Name, Record]], replaced: Mapping[Name, Replaced]) -> None:
+        """Store records with their nodes, and remove the stale ones. It holds few of the records at once."""
+        self._set_records([[id, None] for id in self.stale if not self._heads[id].name])
+        buffer = bytearray()  # the result of a plain `encode` keeps the spare room with which it has grown
+        for some in batched(records, PIECE_NODES, strict=False):
+            self.find_ends(record for _, record in some)
+            rows: list[Any] = []
+            for name, record in checked(some):
+                entries = [self._with_id(entry) for entry in sorted(record)]
+                counts = dict(replaced.get(name, self.named[name].replaced))
+                _ENCODER.encode_into(_StoredRecord(self._state.member, name, entries, counts), buffer)
+                rows.append([self.named[name].id, bytes(buffer)])
+            self._set_records(rows)
+
+    def _set_records(self, rows: list[Any]) -> None:
         if rows:
             self._call.rows(f"{_NODE} SET n.synced = row[1]", rows=rows)
 

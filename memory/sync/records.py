@@ -20,6 +20,9 @@ Cell: TypeAlias = tuple[str, Name]
 Vector: TypeAlias = Mapping[str, int]
 """For each store, the number of its last segment that was seen."""
 
+PIECE_NODES: Final = 2_048
+"""The nodes whose records are decoded, or written by one statement, at once."""
+
 CLAIM: Final[Cell] = ("claim", b"")
 METADATA: Final[Cell] = ("metadata", b"")
 BORN: Final[Cell] = ("", b"")

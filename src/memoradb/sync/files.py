@@ -24,7 +24,7 @@ from memoradb.backup.repository import Damaged, Overtaken
 from memoradb.backup.target import Stat, Target
 from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError, CorruptionError, ForeignDirectory, TargetUnavailable
-from memoradb.memory.sync.segments import Segment, decode, encode
+from memoradb.memory.sync.segments import Packed, Segment, check, encode
 from memoradb.storage.opening.directory import is_systems
 
 from .arrivals import SEGMENT
@@ -152,14 +152,14 @@ class Files:
         if names := [name for name, start in self._foreign.items() if starts is None or start in starts]:
             self._target.delete(names)
 
-    def read(self, file: File) -> Segment | None:
+    def read(self, file: File) -> Packed | None:
         """Return a segment, or None if it is gone, damaged or has arrived only in part."""
         target = self._target
         with suppress(Damaged, CorruptionError):
             raw = target.read(file.name, file.original) if isinstance(target, Encrypted) else target.read(file.name)
             # Without this check, the first byte of a damaged file could pass for a newer format.
-            if raw and raw[1:].startswith(ZSTD_MAGIC) and self._name_of(segment := decode(raw)) == file.original:
-                return segment
+            if raw and raw[1:].startswith(ZSTD_MAGIC) and self._name_of((found := check(raw)).head) == file.original:
+                return found
         return None
 
     def write(self, segment: Segment) -> str:

@@ -28,7 +28,7 @@ from memoradb.memory.call import Call
 from memoradb.memory.sync import confirmations, replica, undecided
 from memoradb.memory.sync.batches import first_batches
 from memoradb.memory.sync.records import covers
-from memoradb.memory.sync.segments import Segment, is_ready
+from memoradb.memory.sync.segments import Packed, Segment, decode, is_ready
 from memoradb.memory.sync.state import State, change_settings, groups
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
@@ -93,7 +93,7 @@ class _Round:
         self.listed = files.list()
         self.known: list[File] = []
         """The files whose contents the store has."""
-        self.read: dict[File, Segment] = {}
+        self.read: dict[File, Packed] = {}
         """The other files, as far as they are intact."""
         self.bases: dict[str, dict[str, int]] = {}
         """What each base covers, by name."""
@@ -108,10 +108,10 @@ class _Round:
         for file in self.listed:
             if file not in self.known and (segment := files.read(file)):
                 self.read[file] = segment
-                if segment.is_base and not file.is_copy:
-                    self.bases[file.name] = _covered(segment)
+                if segment.head.is_base and not file.is_copy:
+                    self.bases[file.name] = _covered(segment.head)
 
-    def segments(self) -> list[Segment]:
+    def segments(self) -> list[Packed]:
         """Return what was read, apart from conflicted copies."""
         return [segment for file, segment in self.read.items() if not file.is_copy]
 
@@ -121,7 +121,7 @@ class _Round:
         last = self.state.seen.get(store, 0)
         if any(file.store == store and file.number > last for file in self.listed):
             return True
-        return any(segment.seen.get(store, 0) > last for segment in self.segments())
+        return any(segment.head.seen.get(store, 0) > last for segment in self.segments())
 
     def needs_base(self) -> bool:
         """Return whether the target has too many files, or has lost one."""
@@ -395,9 +395,7 @@ class Syncer:
         copies.record_round(self._register, round.state, followed, self._layer.engine.clock.now_ns() // 1000)
         return round.done + Round(waiting=len(waiting))
 
-    def _exchange(
-        self, round: _Round, segments: Sequence[Segment], is_twin: bool, yields: bool, **options: Any
-    ) -> None:
+    def _exchange(self, round: _Round, segments: Sequence[Packed], is_twin: bool, yields: bool, **options: Any) -> None:
         """Commit one ``replica.exchange``, which has the options, and write its segment.
 
         ``is_twin`` says that another directory has written under this store's id, so that it needs a new one.
@@ -407,10 +405,9 @@ class Syncer:
         replaces = is_copied and round.settings.place == place
         round.settings = msgspec.structs.replace(round.settings, anchor=anchor, place=place)
         settings = msgspec.to_builtins(round.settings)
-        work = partial(
+        exchange = partial(
             replica.exchange,
             group=round.state.group,
-            segments=segments,
             sends=round.sends,
             new_store=self._new_id() if is_twin or is_copied else None,
             replaces=replaces,
@@ -420,8 +417,12 @@ class Syncer:
             settings=None if settings == round.state.settings else settings,
             **options,
         )
-        outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
-        round.send(outcome)
+
+        def work(call: Call) -> replica.Outcome:
+            # Decoded only here, so that the records are gone when the commit needs its memory.
+            return exchange(call, segments=(decode(segment.data) for segment in segments))
+
+        round.send(self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0))
 
     def _connect(self, group: str, settings: Settings) -> Files:
         if (files := self._files.get(group)) is None or not files.is_current():
@@ -494,12 +495,12 @@ def _resolve_copies(round: _Round, exchange: Callable[..., None]) -> None:
     A copy differs from its original if two directories wrote under one id. This store may have either.
     """
     for file, copy in round.read.items():
-        if not (file.is_copy and file.is_in(round.state.seen) and is_ready(copy, round.state.seen)):
+        if not (file.is_copy and file.is_in(round.state.seen) and is_ready(copy.head, round.state.seen)):
             continue
         original = next((round.files.read(other) for other in round.listed if other.name == file.original), None)
-        if original != copy:
+        if original is None or decode(original.data) != decode(copy.data):
             rivals = [copy] if original is None else [original, copy]
-            exchange(rivals, is_twin=copy.store == round.state.store, repairs=True, wants_base=round.sends)
+            exchange(rivals, is_twin=copy.head.store == round.state.store, repairs=True, wants_base=round.sends)
         round.resolved.append(file)
 
 
