@@ -2,8 +2,8 @@
 
 Most values were written once and are still there, so they are read from the present state, a piece at a time. Only
 what the present cannot tell is taken from the history and held: deleted nodes and relationships, and the properties
-that were written again. A first pass over the log finds those without decoding any value. A second decodes the commits
-that have them.
+that were written again. A first pass over the log finds those without decoding any value. A second decodes only the
+columns that have them.
 """
 
 from __future__ import annotations
@@ -254,7 +254,7 @@ class Versions:
             self._read_unlinked(beginning)
         positions = survey.node_spans.positions_of(changed) | survey.relationship_spans.positions_of(self._unlinked_ids)
         if positions:
-            for commit in history.changes(positions.min() - 1, positions.max(), only=positions):
+            for commit in history.changes(positions.min() - 1, positions.max(), values=False, only=positions):
                 call.context.check()
                 self._read_commit(commit.changeset, changed, survey.recreated)
         self._unlinked_rows = _Rows([end for link in self._unlinked for end in link[2:]])

@@ -6,13 +6,14 @@ Small changesets use the ``compact`` form. All others use the general form, a si
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
 from msgspec import structs
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn, lift
+from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import decode_column, encode_packed_column
@@ -28,7 +29,17 @@ from .unchanged import with_marks, without_marks
 FORMAT = 2
 PUT_ROWS_MAX: Final = 8_192
 """The most Python values of one property that are encoded together. More are logged as several writes."""
-_UNREAD = lift([])
+
+
+class _EncodedColumn(ListColumn):
+    """A column that is decoded when its values are first read."""
+
+    def __init__(self, data: bytes) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self._data = data
+
+    @cached_property
+    def items(self) -> list[Value]:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return decode_column(self._data).values()
 
 
 def _ids(ids: IntArray) -> bytes:
@@ -107,10 +118,10 @@ def _read_columns(value: Value, read: Callable[[bytes], Column]) -> dict[str, Co
 def decode(data: bytes, *, values: bool = True) -> Changeset:
     """Decode a changeset. Raises CorruptionError if ``data`` is malformed.
 
-    Without ``values``, property columns may be left empty, which is much faster when only ids are needed.
+    Without ``values``, a property column is decoded only if it is read, which is much faster when few are needed.
     """
     origin, body = split(data)
-    changeset = without_marks(_decode(body, decode_column if values else lambda _: _UNREAD))
+    changeset = without_marks(_decode(body, decode_column if values else _EncodedColumn))
     return structs.replace(changeset, origin=decode_origin(origin)) if origin else changeset
 
 

@@ -430,7 +430,7 @@ class History:
         """Iterate over the commits in the position range (``after``, ``upto``], by default up to the latest.
 
         Resuming from the last position seen delivers every commit exactly once. Without ``values``, property columns
-        may be empty. With ``only``, the commits at other positions are skipped without being decoded.
+        are decoded only if they are read. With ``only``, the commits at other positions are skipped.
 
         Raises:
             HistoryUnavailable: ``after`` is before the horizon.
