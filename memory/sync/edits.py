@@ -34,7 +34,7 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
     recorded = after  # a position at which all relationships that have entries exist
     has_deleted = False
     try:
-        for commit in history.changes(after, call.context.position):
+        for commit in history.changes(after, call.context.position, values=False):
             call.context.check()
             changes = commit.changeset
             if changes.size and PREFIX + state.group in dict(changes.notes):  # a round numbers its own writes

@@ -109,7 +109,7 @@ class Archive:
         """Verify the records up to sequence number ``last``; return their end offset, or None on damage."""
         offset, crc = header.size, header.previous
         for sequence in range(header.sequence + 1, last + 1):
-            record = decode(data, offset, header.seed, verify=True)
+            record = decode(data, offset, header.seed, verify=True, borrows=True)
             if record is None or record.sequence != sequence or record.previous != crc:
                 return None
             offset, crc = offset + record.size, record.crc

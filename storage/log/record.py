@@ -27,7 +27,7 @@ from __future__ import annotations
 import struct
 from enum import IntEnum
 from hashlib import blake2b
-from typing import Final
+from typing import Final, cast
 
 import msgspec
 
@@ -144,7 +144,7 @@ def encode(
 
 def payload_digest(payload: bytes) -> bytes:
     """Return the BLAKE2b-128 digest that a record header stores for ``payload``."""
-    if payload.startswith(REPLACES):
+    if payload[: len(REPLACES)] == REPLACES:
         return payload[len(REPLACES) : CONTENTS_AT]
     return blake2b(payload, digest_size=16).digest()
 
@@ -169,7 +169,7 @@ def size_at(data: memoryview, offset: int) -> int:
     return padded(HEADER_BYTES + length)
 
 
-def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) -> Record | None:
+def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False, borrows: bool = False) -> Record | None:
     """Decode the record at ``offset``, or return None if it is invalid. Lengths are checked before use.
 
     Args:
@@ -177,6 +177,7 @@ def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) ->
         offset: the start of the record.
         seed: the segment's checksum seed.
         verify: check the payload's digest as well as its checksum.
+        borrows: give the record a view of ``data`` as its payload, for a caller that only checks it.
     """
     after = offset + HEADER_BYTES
     if after > len(data):
@@ -209,7 +210,8 @@ def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) ->
     crc = int.from_bytes(data[offset : offset + 4], "little")
     if crc32c(data[offset + _BODY_AT : after], seed) != crc:
         return None
-    payload = bytes(data[start : start + length])
+    view = data[start : start + length]
+    payload = cast("bytes", view) if borrows else bytes(view)
     if crc32c(payload, seed) != payload_crc or ((verify or flags) and payload_digest(payload) != hashed):
         return None
     return Record(

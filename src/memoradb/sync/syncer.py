@@ -422,7 +422,12 @@ class Syncer:
             # Decoded only here, so that the records are gone when the commit needs its memory.
             return exchange(call, segments=(decode(segment.data) for segment in segments))
 
-        round.send(self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0))
+        outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
+        position = self._storage.snapshot().position
+        if outcome.state.position == position - 1:
+            # The only later commit is the round's own, which the next round need not read. That of a join is huge.
+            self._layer.unedited[outcome.state.member] = position
+        round.send(outcome)
 
     def _connect(self, group: str, settings: Settings) -> Files:
         if (files := self._files.get(group)) is None or not files.is_current():
