@@ -96,6 +96,7 @@ PEERS: Final = {
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
     "linked-list": PEER_PACKAGES,
+    "writes": ("chromadb",),
     **beside.PEERS,
 }
 """The packages that each table compares MemoraDB with."""

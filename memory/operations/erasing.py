@@ -51,6 +51,7 @@ _LOSES_RECORD: Final = (
     "Activity loses the texts of all earlier prompts and questions in the same space, since any may quote this. "
     "Copies of that space's graph that were made for algorithms are dropped."
 )
+_VERSIONS: Final = "UNWIND $nodes AS node OPTIONAL MATCH (n) WHERE id(n) = node RETURN node, n.version ORDER BY node"
 _COMPARED_MAX: Final = 10
 """The most memories of an erasure for each of which similar ones are listed."""
 
@@ -168,7 +169,7 @@ def erase(
         _check_one_space(choice)
     if ids and len(ids) <= _COMPARED_MAX:
         _take_repetitions(call, choice, nodes)
-    digest = _digest(choice)
+    digest = _digest(call, choice)
     if expected not in (None, digest):
         raise ArgumentError("What would be erased has changed since the preview, so nothing was erased.")
     memories = choice.memories()
@@ -280,9 +281,9 @@ def erase(
     )
 
 
-def _digest(choice: Choice) -> str:
+def _digest(call: Call, choice: Choice) -> str:
     """Hash the ids and versions of what goes. No text enters it, since the log keeps a request."""
-    going = sorted((node.id, str(node.last("version"))) for node in choice.going)
+    going = call.rows(_VERSIONS, nodes=sorted(node.id for node in choice.going))
     return hashlib.sha256(repr(going).encode()).hexdigest()[:32]
 
 
@@ -345,10 +346,9 @@ def _take_repetitions(call: Call, choice: Choice, selected: BitMap64) -> None:
     from ..correcting.repeats import repetitions
     from ..erasing.choosing import REPEATS_IT  # these load NumPy
 
-    found = BitMap64()
-    for node in choice.going:
-        if node.id in selected and node.last("message") is None:  # a message takes its reply, and no other turn
-            found.update(*repetitions(call, [node.last("id")]).values())
+    # A message takes its reply, and no other turn.
+    ids = [node.last("id") for node in choice.going if node.id in selected and node.last("message") is None]
+    found = BitMap64(set[int]().union(*repetitions(call, ids).values()))
     if found:
         messages = choice.past.in_order(found & choice.past.ids("Memory"))
         choice.take([node for node in messages if not node.is_protected], REPEATS_IT)

@@ -336,3 +336,14 @@ def test_a_raw_text_goes_from_every_memory_that_was_taken_from_it(db, is_one_cal
     assert (erased.total, erased.others) == (1, {"wordings": 2})
     kept = db.execute("MATCH (m:Memory) RETURN m.content, [(m)-[:FROM]->(e) | e.text] ORDER BY m.content").rows
     assert list(kept) == [("Ada wrote in English", []), ("Bo is ill", [episode]), ("Cy rows", ["I row"])]
+
+
+def test_an_edit_after_the_preview_stops_the_erasure():
+    with memoradb.open() as db:
+        id = db.memory.store("The key is under the feeder").id
+        shown = db.memory.erase([id], dry_run=True).digest
+        db.memory.update(id, "The key is under the feeder, and the deed is in the safe")
+        with pytest.raises(ArgumentError, match="changed since the preview"):
+            db.memory.erase([id], expected=shown)
+        db.memory.erase([id], expected=db.memory.erase([id], dry_run=True).digest)
+        assert db.memory.browse().total == 0

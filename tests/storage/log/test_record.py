@@ -4,7 +4,7 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.payloads import contents
+from memoradb.core.payloads import REPLACES, contents
 from memoradb.storage.log.record import (
     HEADER_BYTES,
     Record,
@@ -27,7 +27,7 @@ records = st.builds(
     Record,
     kind=st.sampled_from(RecordKind),
     index=numbers,
-    payload=st.binary(max_size=200),
+    payload=st.binary(max_size=200).filter(lambda data: not data.startswith(REPLACES)),  # no writer begins so
     transaction=numbers,
     durable=numbers,
     term=numbers,
