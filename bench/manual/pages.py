@@ -32,7 +32,6 @@ LABELS: Final = {
     "hook, p99, 10,000 memories": "later hook calls, 10,000 memories, 99th percentile",
     "a new process, until its first reminder": "open the database and find the memories for a first prompt",
     "a later reminder": "find the memories for a later prompt",
-    "the holder's share of capturing a turn": "save a prompt and its reply, not counting the hook's own process",
     "the window's counters": "count the memories that the web UI offers for review",
     "purge of one of 20,000 memories, without the vector graph": "purge one of 20,000 memories, without the HNSW index",
     "Recall, ms": "Search, ms",
