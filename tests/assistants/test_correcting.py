@@ -53,10 +53,15 @@ def ways(place, served):
 
     def window(id, text):
         options = Options(origin=Origin("window", WINDOW_TOOL))
-        return place.db.execute("CALL memory.update($id, $text)", {"id": id, "text": text}, options=options).to_dicts()
+        changed = place.db.execute("CALL memory.update($id, $text)", {"id": id, "text": text}, options=options)
+        return place.db.execute("CALL memory.repeats($n)", {"n": changed.summary.transaction}, options=options).rows
 
     def http(id, text):
-        return served.request("POST", "/api/v1/memory/update", {"id": id, "content": text}).json
+        changed = served.request("POST", "/api/v1/memory/update", {"id": id, "content": text}).json()
+        return served.request("POST", "/api/v1/memory/repeats", {"number": changed["transaction"]}).json()
+
+    def python(id, text):
+        return place.db.memory.repeats(place.db.memory.update(id, text).transaction).note
 
     return {
         "update_memory": (lambda id, text: tool("update_memory", id=id, content=text), True),
@@ -67,7 +72,7 @@ def ways(place, served):
         "remove, wrong": (lambda id, _: terminal("remove", id, "--why", "wrong"), False),
         "remove, outdated": (lambda id, _: terminal("remove", id, "--why", "outdated"), False),
         "remove, do-not-keep": (lambda id, _: terminal("remove", id, "--why", "do-not-keep"), False),
-        "Python": (lambda id, text: place.db.memory.update(id, text), True),
+        "Python": (python, True),
         "HTTP": (http, True),
         "window": (window, True),
         "remove, erase": (lambda id, _: terminal("remove", id, "--why", "erase", "--yes"), False),
