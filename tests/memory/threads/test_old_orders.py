@@ -1,5 +1,6 @@
 """An old order never reads as if it still waited, and a cut never turns the user's words around."""
 
+import shutil
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 
@@ -23,11 +24,17 @@ CLAIM = (
 )
 
 
-@pytest.fixture
-def db():
-    with memoradb.open() as opened:
+@pytest.fixture(scope="module")
+def earlier_work(tmp_path_factory):
+    with memoradb.open(folder := tmp_path_factory.mktemp("orders"), durability="relaxed") as opened:
         for number, topic in enumerate(TOPICS):
             say(opened, f"Restyle the {topic}", f"Restyled the {topic}.", changed=["ui.css"], days_ago=60 + number)
+    return folder
+
+
+@pytest.fixture
+def db(earlier_work, tmp_path):
+    with memoradb.open(shutil.copytree(earlier_work, tmp_path / "store"), durability="relaxed") as opened:
         yield opened
 
 

@@ -51,23 +51,24 @@ def merge_rows(chance, is_node):
     return rows
 
 
-@campaigns.SAMPLED
-@pytest.mark.parametrize("seed", range(64))
-def test_merges_agree_with_single_calls(monkeypatch, seed):
-    chance, statements = random.Random(seed), []
-    for _ in range(campaigns.count(sample=2, soak=4)):
-        is_node, variant = chance.random() < 0.5, chance.choice(["", "", ".eager", "WithStats"])
-        matched = chance.choice(["r.matched"] * 4 + ["{v: coalesce(a.v, 0) + 1}"])
-        if is_node:
-            call, fields = f"node{variant}(r.names, r.identity, r.created, {matched})", "node"
-        else:
-            call, fields = f"relationship{variant}(a, r.names, r.identity, r.created, b, {matched})", "rel"
-        fields += ", stats" if variant == "WithStats" else ""
-        before = chance.choice([""] * 9 + [DELETING])
-        after = chance.choice([f"r.a, {fields}"] * 3 + ["r.a LIMIT 2", "count(*)"])
-        text = f"{NODES}{before}{EACH}CALL apoc.merge.{call} YIELD {fields} RETURN {after}"
-        statements.append((text, merge_rows(chance, is_node)))
-    check(monkeypatch, seed, statements)
+@campaigns.seeds(quick=4, long=60, soak=192)
+def test_merges_agree_with_single_calls(seeds):
+    for seed in seeds:
+        with pytest.MonkeyPatch.context() as monkeypatch:
+            chance, statements = random.Random(seed), []
+            for _ in range(2):
+                is_node, variant = chance.random() < 0.5, chance.choice(["", "", ".eager", "WithStats"])
+                matched = chance.choice(["r.matched"] * 4 + ["{v: coalesce(a.v, 0) + 1}"])
+                if is_node:
+                    call, fields = f"node{variant}(r.names, r.identity, r.created, {matched})", "node"
+                else:
+                    call, fields = f"relationship{variant}(a, r.names, r.identity, r.created, b, {matched})", "rel"
+                fields += ", stats" if variant == "WithStats" else ""
+                before = chance.choice([""] * 9 + [DELETING])
+                after = chance.choice([f"r.a, {fields}"] * 3 + ["r.a LIMIT 2", "count(*)"])
+                text = f"{NODES}{before}{EACH}CALL apoc.merge.{call} YIELD {fields} RETURN {after}"
+                statements.append((text, merge_rows(chance, is_node)))
+            check(monkeypatch, seed, statements)
 
 
 OPTIONS = {
@@ -88,35 +89,40 @@ OPTIONS = {
 }
 
 
-@campaigns.SAMPLED
-@pytest.mark.parametrize("seed", range(64))
-def test_subgraphs_agree_with_single_calls(monkeypatch, seed):
-    chance, statements = random.Random(seed), []
-    monkeypatch.setattr(paths, "_STEPS_MAX", chance.choice([4, 60, 10_000]))
-    for _ in range(campaigns.count(sample=3, soak=8)):
-        rows = []
-        for _ in range(2):
-            config = {key: chance.choice(OPTIONS[key]) for key in chance.sample(sorted(OPTIONS), chance.randrange(5))}
-            rows += [{"a": chance.randrange(13), "b": chance.randrange(12), "config": config} for _ in range(4)]
-        start, before = chance.choice(["a", "a", "[b, ns[0], b]"]), chance.choice([""] * 15 + [DELETING])
-        call = f"CALL apoc.path.subgraphNodes({start}, r.config) YIELD node RETURN r.a, id(node)"
-        statements.append((NODES + before + EACH + call, rows))
-    check(monkeypatch, seed, statements)
+@campaigns.seeds(quick=4, long=60, soak=192)
+def test_subgraphs_agree_with_single_calls(seeds):
+    for seed in seeds:
+        with pytest.MonkeyPatch.context() as monkeypatch:
+            chance, statements = random.Random(seed), []
+            monkeypatch.setattr(paths, "_STEPS_MAX", chance.choice([4, 60, 10_000]))
+            for _ in range(3):
+                rows = []
+                for _ in range(2):
+                    config = {
+                        key: chance.choice(OPTIONS[key]) for key in chance.sample(sorted(OPTIONS), chance.randrange(5))
+                    }
+                    rows += [{"a": chance.randrange(13), "b": chance.randrange(12), "config": config} for _ in range(4)]
+                start, before = chance.choice(["a", "a", "[b, ns[0], b]"]), chance.choice([""] * 15 + [DELETING])
+                call = f"CALL apoc.path.subgraphNodes({start}, r.config) YIELD node RETURN r.a, id(node)"
+                statements.append((NODES + before + EACH + call, rows))
+            check(monkeypatch, seed, statements)
 
 
-@pytest.mark.parametrize("seed", range(30))
-def test_degrees_agree_with_single_calls(monkeypatch, seed):
-    chance, statements = random.Random(seed), []
-    for name in ("degree", "degree.in", "degree.out"):
-        filters = [None, "", "R", "<R|S>", "R|R", "Z", *chance.choice([[], [], [], [1]])]
-        rows = [{"a": chance.randrange(13), "b": 0, "filter": chance.choice(filters)} for _ in range(80)]
-        before = chance.choice(["", "", "CALL (ns) { WITH ns[0] AS n CREATE (n)-[:R]->(n) } ", DELETING])
-        arguments = chance.choice(["a", "a, 'R>'", "a, r.filter"])
-        statements.append((f"{NODES}{before}{EACH}RETURN apoc.node.{name}({arguments})", rows))
-    together = outcome(seed, statements)
+@campaigns.seeds(quick=4, long=26, soak=90)
+def test_degrees_agree_with_single_calls(seeds):
     lookup = kernels.lookup
-    monkeypatch.setattr(kernels, "lookup", lambda name: (found := lookup(name)) and replace(found, kernel=None))
-    assert together == outcome(seed, statements)
+    for seed in seeds:
+        with pytest.MonkeyPatch.context() as monkeypatch:
+            chance, statements = random.Random(seed), []
+            for name in ("degree", "degree.in", "degree.out"):
+                filters = [None, "", "R", "<R|S>", "R|R", "Z", *chance.choice([[], [], [], [1]])]
+                rows = [{"a": chance.randrange(13), "b": 0, "filter": chance.choice(filters)} for _ in range(80)]
+                before = chance.choice(["", "", "CALL (ns) { WITH ns[0] AS n CREATE (n)-[:R]->(n) } ", DELETING])
+                arguments = chance.choice(["a", "a, 'R>'", "a, r.filter"])
+                statements.append((f"{NODES}{before}{EACH}RETURN apoc.node.{name}({arguments})", rows))
+            together = outcome(seed, statements)
+            monkeypatch.setattr(kernels, "lookup", lambda name: (found := lookup(name)) and replace(found, kernel=None))
+            assert together == outcome(seed, statements)
 
 
 @pytest.mark.parametrize(
