@@ -7,7 +7,9 @@ from hypothesis import strategies as st
 from memoradb.core.errors import ArgumentError
 from memoradb.core.text_files import Decoder, Undecodable, decode
 
-TEXTS = st.text(st.characters(codec="utf-8", exclude_characters="\0\ufeff"))
+TEXTS = st.text(st.characters(codec="utf-8", exclude_characters="\0\ufeff")).filter(
+    lambda text: not text.startswith("PK\x03\x04")  # that is a ZIP archive
+)
 
 
 def in_chunks(data, size, named=None):

@@ -116,6 +116,7 @@ MEMORY_SECTIONS: Final = {
         "undo-session": "Undo what a session stored.",
         "undo-since": "Undo a client's changes from a transaction on.",
         "undo-span": "Undo all changes in a span of time.",
+        "repeats": "Count the messages that repeat what a change took back.",
     },
     "Approve": {
         "approve": "Keep a waiting memory, and correct it if needed.",
