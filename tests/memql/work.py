@@ -1,5 +1,6 @@
 """Counts the work of a function, for tests of cost that must not depend on timing."""
 
+import gc
 import sys
 import tracemalloc
 
@@ -11,12 +12,15 @@ def calls(run):
         nonlocal total
         total += event in ("call", "c_call")
 
-    before = sys.getprofile()
+    before, collects = sys.getprofile(), gc.isenabled()
+    gc.disable()  # the finalizers of other tests' garbage would count
     sys.setprofile(count)
     try:
         run()
     finally:
         sys.setprofile(before)
+        if collects:
+            gc.enable()
     return total
 
 
