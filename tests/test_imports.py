@@ -73,4 +73,4 @@ def test_the_everyday_commands_beside_a_holder_do_not_import_the_engine(tmp_path
     assert loaded & set(ENGINE) == set()
     operations = {name.rpartition(".")[2] for name in loaded if name.startswith("memoradb.memory.operations.")}
     imported_by_them = {"curate", "listing", "review", "sources", "topics"}
-    assert operations - imported_by_them == {"store", "recall", "change", "browse", "inspecting"}
+    assert operations - imported_by_them == {"store", "recall", "change", "repeats", "browse", "inspecting"}

@@ -35,7 +35,7 @@ def repeats(call: Call, number: Annotated[int, "The `transaction` number that th
     nodes = set[int]()
     for gone in taken_back_by(call, number):
         nodes |= repeating(call, gone.id, gone.text, gone.new_text)
-    return Repeated(len(nodes), _NOT_CURRENT.format(len(nodes)) if nodes else None)
+    return Repeated(len(nodes), note=_NOT_CURRENT.format(len(nodes)) if nodes else None)
 
 
 def is_worth_counting(
