@@ -128,3 +128,17 @@ def test_a_message_is_compared_with_few_of_many_hidden_texts(db, monkeypatch):
     monkeypatch.setattr(Wording, "is_quoted_in", lambda *given: compared.append(given) or compare(*given))
     chatted(db, "Who changes a locker code?", "The porter. Your locker code is 7042.")
     assert marked(db) == ["The porter. Your locker code is 7042."] and len(compared) < 20
+
+
+def test_a_later_message_with_most_of_the_words_is_withheld_although_it_quotes_nothing(db):
+    chatted(db, *OTHERS, session="chat")
+    hidden(db, "The user is seeing a therapist about panic attacks at night.")
+    chatted(db, said := "My therapist helps with the panic attacks.", session="chat")
+    assert marked(db) == [said]
+
+
+def test_a_replaced_memory_that_is_locked_is_not_withheld_with_its_successor(db):
+    old = db.memory.store("Ada lives in Paris").id
+    new = db.memory.store("Ada lives in Lisbon", supersedes=old).id
+    db.memory.lock([old])
+    assert db.memory.forget(new, "hide")[0].withheld_with == []
