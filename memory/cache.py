@@ -10,12 +10,10 @@ from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct, field
-from msgspec.structs import replace
 from numpy.typing import NDArray
-from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, largest, slots_of
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 from memoradb.core.growth import grown
 from memoradb.storage.graph.bitmaps import contained
@@ -24,12 +22,10 @@ from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.samples import untracked
 from memoradb.storage.store.snapshot import Snapshot
-from memoradb.storage.view import Direction, Element, GraphView
+from memoradb.storage.view import Element, GraphView
 
 ENTRIES_MAX: Final = 8_192
 """A ``table`` with more entries starts empty again."""
-STEP_ROWS: Final = 4_096
-"""The rows that one statement adds to a cache by ``take``."""
 
 
 class Arrays(dict[str, "Cache"]):
@@ -61,13 +57,11 @@ def stamp_of(view: GraphView, keys: tuple[str, ...], slots: IntArray | None = No
 class Cache(Struct):
     """The results of one computation, usually an array entry per node. Racing readers need no lock.
 
-    A cache serves only one of ``get``, ``take`` and ``gather``.
+    A cache serves only one of ``get`` and ``gather``.
     """
 
     keys: tuple[str, ...]
     """The properties that the computation reads."""
-    types: tuple[str, ...] = ()
-    """The types of the outgoing relationships that it reads, which only ``take`` supports."""
     _last: _Entries | None = None
     _table: tuple[object, dict[Any, Any]] | None = None
 
@@ -97,42 +91,6 @@ class Cache(Struct):
             last = self._last = last.extended(new, compute(new))
         return last.values
 
-    def take(
-        self,
-        view: GraphView,
-        slots: IntArray,
-        rows: IntArray,
-        compute: Callable[[IntArray], NDArray[Any]],
-        *inputs: object,
-    ) -> NDArray[Any]:
-        """Return ``compute(rows)`` for some rows of an index, where ``slots`` has the node of every row.
-
-        The cache fills in steps while it is used, so no statement pays for all rows.
-        """
-        nodes = slots.take(rows)
-        if isinstance(view, Recorder):
-            view.reads.expansion(nodes, self.types, Direction.OUT)
-        stamp, last, snapshot = stamp_of(view, self.keys, nodes), self._last, snapshot_of(view)
-        if stamp is None or snapshot is None:
-            return compute(rows)
-        view = snapshot
-        extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
-        if last and last.stamp == (stamp, inputs) and last.extent:
-            if last.extent != extent and last.extent.holds_in(view, self.types):
-                last = self._last = replace(last, extent=extent)
-            if last.extent == extent:
-                needed = largest(rows) + 1 if len(rows) else 0
-                if len(last.slots) < needed:
-                    last = self._last = last.with_next_rows(slots, view.nodes_top, compute)
-                if len(last.slots) < needed:
-                    return compute(rows)
-                if last.slots.take(rows).tobytes() == nodes.tobytes():  # a rebuilt index has other rows
-                    return last.values.take(rows)
-        # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
-        found = compute(rows)
-        self._last = _Entries((stamp, inputs), slots[:0].copy(), found[:0].copy(), extent)
-        return found
-
     def gather(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
         """Return ``compute(slots)`` for callers that each ask for other nodes. Only unknown ones are computed."""
         stamp, last = stamp_of(view, self.keys, slots), self._last
@@ -156,34 +114,12 @@ class Cache(Struct):
         return values.take(known.searchsorted(slots), axis=0)
 
 
-class _Extent(Struct, frozen=True):
-    """The nodes and relationships of a snapshot, without its data."""
-
-    nodes_top: int
-    relationships_top: int
-    deleted_nodes: BitMap
-    deleted_relationships: BitMap
-
-    def holds_in(self, view: Snapshot, types: tuple[str, ...]) -> bool:
-        """Return whether these nodes have the same outgoing relationships of some types in a later snapshot."""
-        added = view.relationships_top - self.relationships_top
-        if view.nodes_top < self.nodes_top or not 0 <= added <= STEP_ROWS:
-            return False
-        if not self.deleted_nodes <= view.deleted_nodes:  # a guard may show a node again
-            return False
-        changed = slots_of(view.deleted_relationships ^ self.deleted_relationships)
-        changed = np.concatenate((changed, np.arange(self.relationships_top, view.relationships_top)))
-        changed = changed.compress(view.endpoints(changed)[0] < self.nodes_top)
-        return set(types).isdisjoint(view.relationship_type(changed))
-
-
 class _Entries(Struct, frozen=True):
     """Nodes and their entries, as computed under ``stamp``."""
 
     stamp: object
     slots: IntArray
     values: NDArray[Any]
-    extent: _Extent | None = None
     buffers: list[tuple[IntArray, NDArray[Any]]] = field(default_factory=list)
     """The longer arrays that begin with these two, until one reader takes them to append to them."""
 
@@ -198,14 +134,4 @@ class _Entries(Struct, frozen=True):
             all_values = self.values.astype(np.result_type(all_values, values))
         all_slots, all_values = grown(all_slots, stop, start), grown(all_values, stop, start)
         all_slots[start:stop], all_values[start:stop] = slots, values
-        return _Entries(self.stamp, all_slots[:stop], all_values[:stop], self.extent, [(all_slots, all_values)])
-
-    def with_next_rows(self, slots: IntArray, nodes_top: int, compute: Callable[[IntArray], NDArray[Any]]) -> _Entries:
-        """Add the next ``STEP_ROWS`` of an index."""
-        start = len(self.slots)
-        new = slots[start : start + STEP_ROWS]
-        exists = new < nodes_top  # the temporary index of a past state may have dead rows of later nodes
-        values = np.zeros(len(new), self.values.dtype)
-        if len(places := exists.nonzero()[0]):
-            values[places] = compute(start + places)
-        return self.extended(np.where(exists, new, -1), values)
+        return _Entries(self.stamp, all_slots[:stop], all_values[:stop], [(all_slots, all_values)])

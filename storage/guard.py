@@ -88,7 +88,7 @@ def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
 def _state_bytes(plain: Snapshot, state: dict[str, Any]) -> int:
     """Estimate the size of a state, with the masks and label sets that its readers will add."""
     hidden: Hidden = state["hidden"]
-    bitmaps = [hidden.foreign, hidden.flagged, hidden.nodes, hidden.relationships]
+    bitmaps = [hidden.foreign, hidden.flagged, hidden.nodes, hidden.relationships, hidden.border]
     bitmaps += [state[name] for name in ("_nodes", "_dead_nodes", "_dead_relationships")]
     return STATE_BYTES + sum(map(bitmap_bytes, bitmaps)) + sum(map(plain.mask_size, Element))
 

@@ -82,6 +82,11 @@ class Glance:
         return statement_of(self._text, self._speaker)
 
     @cached_property
+    def keys(self) -> frozenset[str]:
+        """Those of its ``statement``."""
+        return self.statement.keys
+
+    @cached_property
     def terms(self) -> frozenset[str]:
         """Its terms, and those that it implies."""
         terms, implied = frozenset(terms_of(self._text)) - _SELF, _implied(_padded(self._text))

@@ -54,7 +54,7 @@ FACT_CHARACTERS_MAX: Final = 200
 """The length of the longest sentence that counts as a fact that was said in passing."""
 
 
-class Claim(Struct, frozen=True, gc=False):
+class Claim(Struct, frozen=True, gc=False, array_like=True):
     """One clause, without articles, negations and words of change. It starts with its subject."""
 
     words: tuple[str, ...]

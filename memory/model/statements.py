@@ -14,7 +14,6 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Direction, Element, GraphView, HopReader
 
-from ..cache import snapshot_of
 from ..text.secrets import without_secrets
 from .changed import Change
 from .conversation import RETRACTED
@@ -30,6 +29,8 @@ def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
 
     A message keeps its time in its conversation.
     """
+    if "FROM" not in view.relationship_types():
+        return lambda _, at: at
     follow: HopReader | None = None
 
     def last_stated(slot: int, at: Any) -> Any:
@@ -44,13 +45,6 @@ def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
         return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
 
     return last_stated
-
-
-def repetitions_stamp(view: GraphView) -> object:
-    """Return a value that differs after a repetition was added or undone."""
-    if (snapshot := snapshot_of(view)) is None or not (episodes := snapshot.nodes_with_label("Episode")):
-        return None  # a transaction that has written caches nothing
-    return episodes.max(), len(episodes), snapshot.counts_by_type.get("FROM")
 
 
 def retracting_words(view: GraphView, change: Change, is_shown: Callable[[int], bool]) -> tuple[str, int]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache
-from typing import Any, Final
+from types import NoneType
+from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, structs
 
@@ -24,21 +25,35 @@ def as_fields_of(result: type[Struct], stored: Mapping[str, Any]) -> dict[str, A
     >>> as_fields_of(Remembered, {"speaker": 7, "role": "person", "trust": 4.0, "at": None})
     {'role': 'person', 'trust': 4}
     """
-    types = _types_of(result)
-    values: dict[str, Any] = {}
-    for name, value in stored.items():
-        if value is None:
-            continue
-        if name in _LEVELS:
-            values[name] = level_of(value)
-        elif type(value) is types[name]:
-            values[name] = value
-        else:
-            with suppress(MemQLError):
-                values[name] = read(types[name], value)
-    return values
+    converted = ((name, _converted(result, name, value)) for name, value in stored.items() if value is not None)
+    return {name: value for name, value in converted if value is not None}
+
+
+def as_field_of(result: type[Struct], name: str, stored: list[Any]) -> list[Any]:
+    """Convert the values of one field likewise. Its default stands for those that are left out."""
+    field, kinds = _fields_of(result)[name], set(map(type, stored))
+    if kinds == {NoneType}:
+        return [field.default] * len(stored)
+    if name in _LEVELS or not kinds <= {field.type, NoneType}:
+        stored = [None if value is None else _converted(result, name, value) for value in stored]
+    return stored if field.default is None else [field.default if value is None else value for value in stored]
+
+
+def _converted(result: type[Struct], name: str, value: Any) -> Any:
+    if name in _LEVELS:
+        return level_of(value)
+    if type(value) is (kind := _fields_of(result)[name].type):
+        return value
+    with suppress(MemQLError):
+        return read(kind, value)
+    return None
+
+
+class _Field(NamedTuple):
+    type: Any
+    default: Any
 
 
 @cache
-def _types_of(result: type[Struct]) -> dict[str, Any]:
-    return {field.name: plain(field.type)[0] for field in structs.fields(result)}
+def _fields_of(result: type[Struct]) -> dict[str, _Field]:
+    return {field.name: _Field(plain(field.type)[0], field.default) for field in structs.fields(result)}

@@ -99,11 +99,12 @@ class Life(OperationResult, Struct):
 @operation()
 def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
     """Read a memory's strength, hold and expiry."""
-    from ..provenance.derivation import slots_of  # loads NumPy
+    from ..documents.reader import Documents  # loads NumPy
+    from ..provenance.derivation import slots_of
     from ..ranking.fading import strengths
 
     memory = StoredMemory(call, id)
-    strength = strengths(call.context.view, slots_of(call, [id]), call.now.days).item(0)
+    strength = strengths(Documents(call.context.view).values(slots_of(call, [id])), call.now.days).item(0)
     expires = memory.own_expiry
     return Life(
         round(strength, 3), bool(memory.values.get("held")), expires, has_passed(memory.expiry, call.now.utc_ns())

@@ -11,19 +11,16 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import FloatArray
 from memoradb.core.temporal import DAY_NS
-from memoradb.storage.view import Direction, Element, GraphView
+from memoradb.storage.view import Direction, Element
 
 from ..call import Call
+from ..documents.reader import Documents, DocValues
 from ..ids import first_id_at
 from ..schema import RESTS_ON
-from ..selecting.filters import levels
-from ..selecting.turns import days_of
 
 FRESH_DAYS: Final = 30
-HALF_LIVES: Final = np.array([np.nan, 45, 90, 180, 720, np.inf])
-"""In days, by importance."""
 FADED: Final = 0.1
 """The strength below which a memory may be proposed for the archive."""
 UNUSED_DAYS: Final = 180
@@ -36,25 +33,9 @@ MATCH (m:Memory) WHERE m.id < $stored_before AND m:Observation|Experience|Contex
 RETURN collect(id(m))"""
 
 
-def renewed_days(view: GraphView, slots: IntArray) -> FloatArray:
-    """Return when each memory was last stated, edited or confirmed, in days since 1970."""
-    renewed = np.fmax(days_of(view, slots), days_of(view, slots, "checked_at"))
-    if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
-        np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node))
-    return renewed
-
-
-def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
+def strengths(values: DocValues, today: int) -> FloatArray:
     """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
-    fresh = today - FRESH_DAYS
-    if not (days_of(view, slots) < fresh).any():
-        return np.ones(len(slots))
-    renewed = renewed_days(view, slots)
-    for key in ("pinned", "held"):
-        if any(flags := view.property(_NODE, slots, key).values()):
-            renewed[list(map(bool, flags))] = today
-    half_lives = HALF_LIVES.take(levels(view.property(_NODE, slots, "importance")))
-    return np.exp2(np.fmin(0, np.floor(renewed) - fresh) / half_lives)
+    return np.exp2(np.fmin(0, values["fading_since"] - (today - FRESH_DAYS)) / values["half_life"])
 
 
 def unused(call: Call) -> Iterator[str]:
@@ -65,7 +46,7 @@ def unused(call: Call) -> Iterator[str]:
     if not nodes or not call.state.question_log.is_on:
         return
     slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given().to_anyone
-    strength = strengths(view, slots, call.now.days)
+    strength = strengths(Documents(view).values(slots), call.now.days)
     is_idle = (strength < FADED) & (view.degrees(slots, RESTS_ON, Direction.IN) == 0)
     for slot in slots[is_idle].take(strength[is_idle].argsort(kind="stable")):
         if (id := str(view.item(_NODE, int(slot), "id"))) not in given:

@@ -19,6 +19,7 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction, Element
 
 from ..conflicts.updates import statement_of
+from ..documents.values import days_of, levels
 from ..graph.names import USER, speaker_of
 from ..model.access import Audience
 from ..model.deleted import CITED_PROMPT
@@ -32,9 +33,8 @@ from ..ranking.later import marked_if_outdated, outdated
 from ..ranking.times import Calendar
 from ..schema import MEDIUM
 from ..selecting.corpus import sessions_of
-from ..selecting.filters import are_memories, have_lapsed, levels
+from ..selecting.filters import are_memories, have_lapsed
 from ..selecting.gate import Gate
-from ..selecting.turns import days_of
 from ..text.dates import date_of
 from ..writing.lines import COMPACT_BYTES
 from .actions import is_directive, is_strict, later_words
@@ -167,7 +167,7 @@ class Standing:
         is_routine = self._among(coming.keys() - rare.keys()) & ~self._is_important
         events, routines = (dated.compress(mask.take(dated)) for mask in (~is_routine, is_routine))
         # A routine that nobody has repeated for so long may well have ended.
-        routines = routines.compress(strengths(self._corpus.view, self._slots.take(routines), today) >= FADED)
+        routines = routines.compress(strengths(self._corpus.values(self._rows.take(routines)), today) >= FADED)
         return self._part([events, intentions, routines], is_routine & self._is_off_duty, days=coming)
 
     def person(self, with_profile: bool) -> Part:

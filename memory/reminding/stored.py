@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 from msgspec.structs import replace
-from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.columns import IntArray
 
-from ..cache import Cache
 from ..call import Call
 from ..correcting.corrector import slot_of
 from ..local_time import local
@@ -50,9 +47,6 @@ PERHAPS_BY_WORDS: Final = 0.5
 
 A weaker memory is still offered if a thread with its words would be."""
 
-_ORIGIN: Final = np.dtype([(name, "?") for name in ("is_message", "is_commit", "is_captured", "is_typed")])
-_Origins: Final = partial(Cache, ("message", "kind", "source"), ("IN_SESSION",))
-"""Keeps how each memory came in, which later memories do not change."""
 _WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|cosa|что)", re.IGNORECASE)
 
 
@@ -154,14 +148,17 @@ def _offered(
         return None, np.zeros(0, np.int64), every
     rows = every.compress(workspace.offers(corpus, every))
     rows = rows.compress(corpus.admits(Audience.SEARCH, rows))
-    origins = corpus.taken(call.state.cache(_Origins), rows, partial(_origins, corpus))
-    commits = rows.compress(origins["is_commit"])
-    purposeful = rows.compress(~(origins["is_message"] | origins["is_commit"] | origins["is_captured"]))
+    messages = corpus.messages(rows)
+    is_commit, is_captured = messages.are_in(Kind.COMMIT), messages.are_in(Kind.CODING)
+    commits = rows.compress(is_commit)
+    purposeful = rows.compress(~(messages.are() | is_commit | is_captured))
     offered = np.zeros(corpus.version.count, np.bool_)
-    offered[rows.compress(~(origins["is_captured"] | origins["is_commit"]))] = True
+    offered[rows.compress(~(is_captured | is_commit))] = True
 
     # Captured work comes as threads. What the user typed in other captured sessions, or moved everywhere, is a chat.
-    typed = rows.compress(origins["is_captured"] & origins["is_typed"])
+    typed = rows.compress(is_captured & messages.are(Part.PROMPT))
+    prompts = corpus.messages(typed)
+    typed = typed.compress(~(prompts.are_by(Author.ASSISTANT) | prompts.are_by(Author.OTHER)))
     if call.authors.may_occur:  # another person's come only with their thread
         typed = typed.compress(corpus.messages(typed).are_by(Author.USER))
     is_chat = are_everywhere(corpus.view, corpus.version.slots.take(typed))
@@ -174,18 +171,6 @@ def _offered(
         return None, commits, purposeful
     name = "stored", workspace.is_repository, len(workspace.left_out), *workspace.projects
     return Searched(name, offered), commits, purposeful
-
-
-def _origins(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
-    messages = corpus.messages(rows)
-    origins = np.empty(len(rows), _ORIGIN)
-    origins["is_message"] = messages.are()
-    origins["is_commit"] = messages.are_in(Kind.COMMIT)
-    origins["is_captured"] = messages.are_in(Kind.CODING)
-    # This is cached for all readers, so it must not ask who has typed it.
-    is_typed = ~(messages.are_by(Author.ASSISTANT) | messages.are_by(Author.OTHER))
-    origins["is_typed"] = messages.are(Part.PROMPT) & is_typed
-    return origins
 
 
 def _topic(asked: Question) -> Question:

@@ -16,14 +16,13 @@ from memoradb.core.temporal import LocalDateTime, at_zone
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
+from ..documents.values import days_of, renewed_days
 from ..graph.membership import LABEL as SOURCE
 from ..graph.retention import TrustedTime
 from ..ids import time_of_id
 from ..local_time import referred
 from ..model.former import FORMER, former_in
 from ..model.restrictions import have
-from ..ranking.fading import renewed_days
-from ..selecting.turns import days_of
 
 _NODE: Final = Element.NODE
 _DATES: Final = ("valid_from", "valid_to", "review_by")

@@ -20,6 +20,7 @@ from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..correcting.repeats import repeating
+from ..documents.values import days_of, levels
 from ..graph.retention import MESSAGE, Profile, Rule, TrustedTime, days_for
 from ..model.conversation import Kind
 from ..model.denied import Denied
@@ -31,9 +32,7 @@ from ..provenance.derivation import read
 from ..provenance.staleness import Staleness, have_passed
 from ..reminding.actions import is_strict
 from ..schema import CURRENT, FORGOTTEN, MEDIUM, RESTS_ON, MemoryType
-from ..selecting.filters import levels
 from ..selecting.messages import Messages
-from ..selecting.turns import days_of
 from .ageing import starting_days, stated_days
 from .later_words import Search, said_before
 

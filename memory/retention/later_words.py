@@ -19,13 +19,12 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
+from ..documents.values import days_of, renewed_days
 from ..model.access import Audience
-from ..ranking.fading import renewed_days
 from ..ranking.successors import Successors
 from ..reminding.actions import is_directive
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus, among
-from ..selecting.turns import days_of
 from ..threads.later_words import LaterWords, prompts_of
 
 

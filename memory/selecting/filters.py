@@ -8,11 +8,11 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
+from memoradb.core.columns import BoolArray, IntArray
 
 from ..call import Call
 from ..model.status import would_lapse
-from ..schema import CURRENT, MEDIUM
+from ..schema import CURRENT
 from .corpus import Corpus
 
 Filter: TypeAlias = Callable[[IntArray], BoolArray]
@@ -46,13 +46,3 @@ def have_lapsed(corpus: Corpus, call: Call, rows: IntArray) -> BoolArray:
         return np.zeros(len(rows), np.bool_)
     found = would_lapse(call, corpus.version.slots.take(rows))
     return found & corpus.have_status(rows, CURRENT) if found.any() else found
-
-
-def levels(column: Column) -> IntArray:
-    """Apply ``schema.level_of`` to a column."""
-    if isinstance(column, TypedColumn) and column.kind is Kind.INTEGER and column.mask is None:
-        found = column.data
-    else:
-        found = np.array([value if type(value) in (int, float) else 0 for value in column.values()])
-    is_level = (found >= 1) & (found <= 5) & (found == np.floor(found))
-    return np.where(is_level, found, int(MEDIUM)).astype(np.int64)

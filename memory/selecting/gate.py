@@ -14,6 +14,7 @@ from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import Direction, GraphView
 
 from ..call import Call
+from ..documents.reader import Documents
 from ..model.access import INHERITED, TABLE, Access, Audience, Restriction
 from ..model.deleted import FROM_ARCHIVE
 from ..model.denied import Denied
@@ -21,7 +22,6 @@ from ..model.reach import EVERYWHERE, REACH
 from ..model.restrictions import (
     BASED_ON,
     are_lifted,
-    are_old_messages,
     are_uncorrected,
     are_withheld,
     have,
@@ -42,8 +42,15 @@ class Gate:
         self._view = view.overlay if isinstance(view, Recorder) else view
         self._rules: dict[Restriction, Access] = {}
         for restriction, access in TABLE[audience].items():
-            if may_occur(self._view, restriction) and not (is_match and access is Access.IF_MATCHED):
+            if self._may_occur(restriction) and not (is_match and access is Access.IF_MATCHED):
                 self._rules[restriction] = access
+
+    def _may_occur(self, restriction: Restriction) -> bool:
+        if not may_occur(self._view, restriction):
+            return False
+        if restriction is not Restriction.EXCLUDED or "excluded" in self._view.property_keys():
+            return True
+        return Documents(self._view).may_have("is_old")
 
     def admits(self, slots: IntArray) -> BoolArray:
         """Return a mask of the memories that the audience may read."""
@@ -89,8 +96,9 @@ class Gate:
             case Restriction.WITHHELD:
                 return are_withheld(view, slots)
             case Restriction.EXCLUDED:
-                found = have(view, slots, "excluded")
-                if len(old := are_old_messages(view, slots).nonzero()[0]):
+                values = Documents(view).values(slots)
+                found = values["is_excluded"]
+                if len(old := values["is_old"].nonzero()[0]):
                     found[old] |= Messages(self._call, view, slots.take(old)).are_inferred_private()
                 return found
             case Restriction.UNCORRECTED:

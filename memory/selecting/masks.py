@@ -14,10 +14,10 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element
 
+from ..documents.values import levels
 from ..model.conversation import session_in
 from ..provenance.staleness import on_side
 from .corpus import Corpus, sessions_of
-from .filters import levels
 
 _SATISFYING: Final = "UNWIND $nodes AS node MATCH (m) WHERE id(m) = node AND {} RETURN collect(id(m))"
 

@@ -1,36 +1,36 @@
 """Read what ``model.conversation`` declares. Whatever needs turns, or whose words a text has, asks here.
 
-Nothing is read but the columns of the memories that are asked about, so callers narrow first. A message that lacks its
-part was stored by an earlier release, and is read as its upgrade will leave it.
+Most of it comes from the doc values. A message that lacks its part was stored by an earlier release, and is read as its
+upgrade will leave it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import cached_property
-from typing import Final, NamedTuple
+from collections.abc import Mapping, Sequence
+from functools import cache
+from typing import Final, NamedTuple, cast
 
 import numpy as np
+from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
-from memoradb.storage.view import Direction, Element, GraphView
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.storage.view import Direction, GraphView
 
 from ..call import Call
+from ..documents.fields import Place, places_of
+from ..documents.reader import Documents
+from ..documents.values import KINDS, PARTS, SOURCES
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
 from ..model.deleted import CITED_PROMPT
-from ..model.restrictions import BASED_ON, are_spoken, have, have_value, neighbours
-from ..schema import Source
+from ..model.restrictions import BASED_ON, have, have_value, neighbours
 from ..upgrading import module_of
 
-_PARTS: Final = (None, *Part)
-_KINDS: Final = (None, *Kind)
-_SOURCES: Final = (None, *Source.NAMES)
-"""A value's place in one of these is its code. What plain MemQL has written counts as none."""
 _AUTHORS: Final = np.array(
-    [[[author_of(source, part, kind) for kind in _KINDS] for part in _PARTS] for source in _SOURCES]
+    [[[author_of(source, part, kind) for kind in KINDS] for part in PARTS] for source in SOURCES]
 )
+_PROMPT: Final = PARTS.index(Part.PROMPT)
 _STEPS_MAX: Final = 500
 """The replies that are passed on the way to the user's next words."""
 
@@ -53,41 +53,44 @@ class Messages:
 
     def __init__(self, call: Call, view: GraphView, slots: IntArray) -> None:
         self._call, self._view, self.slots = call, view, slots
-        self.sessions = neighbours(view, slots, "IN_SESSION", Direction.OUT)
-        self._parts = _codes(view, slots, "message", _PARTS)
+        self._values = values = Documents(view).values(slots)
+        self.sessions: IntArray = np.maximum(values["session"], -1)
+        self._parts = values["part"]
         self._old: dict[int, Inferred] = {}
         """By their place among ``slots``."""
-        unmarked = ((self._parts == 0) & (self.sessions >= 0)).nonzero()[0]
-        if len(unmarked) and len(old := unmarked.compress(are_spoken(view, slots.take(unmarked)))):
+        if len(old := values["is_old"].nonzero()[0]):
             self._read_old(old)
 
-    @cached_property
+    @property
     def _kinds(self) -> IntArray:
-        """The kind of each one's session. An event or a rule has no session, and so a kind of its own."""
-        return _codes(self._view, np.where(self.sessions >= 0, self.sessions, self.slots), "kind", _KINDS)
+        return self._values["kind"]
 
     def _read_old(self, places: IntArray) -> None:
         inferred = module_of("conversations").inferred(self._call, self._view, self.slots.take(places))
         self._old = dict(zip(places.tolist(), inferred, strict=True))
-        self._parts[places] = [_PARTS.index(message.part) for message in inferred]
-        self._kinds[places] = [_KINDS.index(message.kind) for message in inferred]
+        self._parts[places] = [PARTS.index(message.part) for message in inferred]
+        self._kinds[places] = [KINDS.index(message.kind) for message in inferred]
 
     def are(self, *parts: Part) -> BoolArray:
         """Return a mask of the messages with one of these parts, or with any if none is given."""
         if not parts:
             return self._parts != 0
-        return np.array([part in parts for part in _PARTS]).take(self._parts)
+        return _table(PARTS, parts).take(self._parts)
+
+    def by_part(self, numbers: Mapping[Part, int]) -> NDArray[np.int8]:
+        """Return the small number that stands for each one's part, or 0."""
+        return np.array([numbers.get(part, 0) if part else 0 for part in PARTS], np.int8).take(self._parts)
 
     def are_in(self, *kinds: Kind) -> BoolArray:
         """Return a mask of the memories in sessions of these kinds."""
-        return np.array([kind in kinds for kind in _KINDS]).take(self._kinds)
+        return _table(KINDS, kinds).take(self._kinds)
 
     def are_by(self, author: Author) -> BoolArray:
         """Return a mask of the memories that have this author's words.
 
         That of ``ASSISTANT`` or ``OTHER`` is the same for every reader, and so may be cached. The others are not.
         """
-        authors = _AUTHORS[_codes(self._view, self.slots, "source", _SOURCES), self._parts, self._kinds]
+        authors = _AUTHORS[self._values["source"], self._parts, self._kinds]
         if author not in (Author.ASSISTANT, Author.OTHER) and self._call.authors.may_occur:
             is_persons = (authors == Author.USER) | (authors == Author.NOTES)
             authors[is_persons & self._call.authors.are_others(self._view, self.slots)] = Author.COLLEAGUE
@@ -151,7 +154,7 @@ class Messages:
         """
         view, is_message = self._view, self._are_recorded()
         is_promoted = view.has_label(self.slots, "Preference") | view.has_label(self.slots, "Decision")
-        is_approved = _codes(view, self.slots, "source", (None, "human_curation")) != 0
+        is_approved = self._values["source"] == SOURCES.index("human_curation")
         is_message &= ~(is_promoted | (is_approved & ~self.are_in(*DIALOGUES)))
         return ~(is_message | self.are_by(Author.OTHER))
 
@@ -166,14 +169,14 @@ class Messages:
 
     def prompts(self) -> IntArray:
         """Return the prompt that each reply answers."""
-        found = neighbours(self._view, self.slots, "ANSWERS", Direction.OUT)
+        found = self._values["prompt"].astype(np.int64)
         for place, message in self._old.items():
             found[place] = message.prompt
         return found
 
     def replies(self) -> IntArray:
         """Return the reply to each prompt. Of several, such as those to a recurring prompt, the newest counts."""
-        found = neighbours(self._view, self.slots, "ANSWERS", Direction.IN)
+        found = self._values["reply"].astype(np.int64)
         for place, message in self._old.items():
             if found[place] < 0:
                 found[place] = message.reply
@@ -181,21 +184,43 @@ class Messages:
 
     def before(self) -> IntArray:
         """Return the memory before each in its session."""
-        return neighbours(self._view, self.slots, "NEXT", Direction.IN)
+        return self._values["before"].astype(np.int64)
 
-    def follow_ups(self, replies: IntArray) -> IntArray:
-        """Return the user's next words after each of some replies, which may refuse it."""
-        found, places, slots = np.full(len(replies), -1), np.arange(len(replies)), replies
-        whole = _whole(self._call, self._view)
-        for _ in range(_STEPS_MAX):
-            slots = neighbours(whole, slots, "NEXT", Direction.OUT)
-            is_prompt = Messages(self._call.unguarded, whole, slots).are(Part.PROMPT)
-            found[places.compress(is_prompt)] = slots.compress(is_prompt)
-            goes_on = (slots >= 0) & ~is_prompt
-            if not goes_on.any():
-                break
-            places, slots = places.compress(goes_on), slots.compress(goes_on)
-        return found
+    def places(self) -> list[Place]:
+        """Return the place of each."""
+        return places_of([self._parts, self._kinds, self.prompts(), self.replies(), self._values["after"]])
+
+
+def places_at(call: Call, documents: Documents, slots: Sequence[int]) -> list[Place]:
+    """Return the places of a few memories. That is quicker than ``Messages`` if the index has them."""
+    found = [stored and stored.place for stored in map(documents.stored, slots)]
+    if None not in found:
+        return cast("list[Place]", found)
+    return Messages(call, documents.view, np.array(slots, np.int64)).places()
+
+
+def follow_ups(call: Call, documents: Documents, replies: Sequence[int]) -> dict[int, int]:
+    """Map some replies to the user's next words after them, which may refuse them. Not all replies have any."""
+    if call.unguarded is not call:
+        documents = Documents(_whole(call, documents.view))
+    found, reached = dict[int, int](), dict(zip(replies, replies, strict=True))
+    for step in range(_STEPS_MAX + 1):
+        walking, reached = reached, {}
+        for (reply, slot), place in zip(
+            walking.items(), places_at(call.unguarded, documents, [*walking.values()]), strict=True
+        ):
+            if step and place.part == _PROMPT:
+                found[reply] = slot
+            elif place.after >= 0:
+                reached[reply] = place.after
+        if not reached:
+            break
+    return found
+
+
+@cache
+def _table(all_values: tuple[object, ...], wanted: tuple[object, ...]) -> BoolArray:
+    return np.array([value in wanted for value in all_values])
 
 
 def in_order(call: Call, view: GraphView, slots: IntArray, sessions: IntArray) -> IntArray:
@@ -211,24 +236,3 @@ def in_order(call: Call, view: GraphView, slots: IntArray, sessions: IntArray) -
 def _whole(call: Call, view: GraphView) -> GraphView:
     """Return the view without the guard, behind which a hidden message would break the order of its session."""
     return view if call.unguarded is call else call.unguarded.context.view
-
-
-def _codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | None]) -> IntArray:
-    """Return the place among ``values`` of each node's property; 0 if it has none of them."""
-    found = np.zeros(len(slots), np.int64)
-    if not len(slots) or key not in view.property_keys():
-        return found
-    exists = slots >= 0
-    found[exists] = _places(view.property(Element.NODE, slots.compress(exists), key), values)
-    return found
-
-
-def _places(column: Column, values: Sequence[str | None]) -> IntArray:
-    places = {value: place for place, value in enumerate(values) if value is not None}
-    if not isinstance(column, StringColumn):
-        return np.array([places.get(value, 0) if type(value) is str else 0 for value in column.values()], np.int64)
-    by_code = np.zeros(len(column.dictionary) + 1, np.int64)  # the spare entry is for null, -1
-    for value, place in places.items():
-        if (code := column.dictionary.code(str(value))) >= 0:
-            by_code[code] = place
-    return by_code.take(column.codes)

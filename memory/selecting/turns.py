@@ -3,31 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import cached_property, partial
-from typing import Any, Final
+from functools import cached_property
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import DAY_NS, DateTime
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
-from memoradb.storage.view import Element, GraphView
 
-from ..cache import Cache, stamp_of
+from ..cache import stamp_of
 from ..call import Call
+from ..documents.values import KINDS
 from ..model.access import Audience
 from ..model.conversation import Kind, Part
 from .corpus import Corpus
 from .filters import Filter, have_lapsed, passing
-from .messages import Messages, in_order
-
-_PLACE: Final = np.dtype(
-    [("session", np.int64), ("is_in_turn", "?"), ("is_prompt", "?"), ("has_prompt", "?"), ("is_coding", "?")]
-)
-_Places: Final = partial(Cache, ("message", "kind", "source"), ("IN_SESSION", "ANSWERS"))
-"""Keeps the place of each message in its conversation, which later messages do not change."""
+from .messages import Messages, in_order, places_at
 
 
 class Turns:
@@ -42,14 +33,11 @@ class Turns:
         rows = corpus.rows_in(corpus.groups(lambda speaker, role: speaker is not None or role is not None))
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         rows = rows.compress(~have_lapsed(corpus, call, rows))
-        messages = corpus.taken(call.state.cache(_Places), rows, partial(_places, corpus))
-        self._spoken, self._are_coding = corpus.version.slots.take(rows), messages["is_coding"]
-        is_wanted = messages["is_in_turn"] & corpus.admits(Audience.SEARCH, rows)
-        stamp = stamp_of(corpus.view, ("at", "follows"))
-        inputs, known = (stamp, rows.tobytes(), messages.tobytes(), is_wanted.tobytes()), corpus.masks.get("turns")
-        if stamp is None or known is None or known[0] != inputs:  # numbering them takes a tenth of a `context`
-            known = corpus.masks["turns"] = inputs, _numbered(call, corpus, rows, messages, is_wanted)
-        self.sessions, self.prompts, self.replies, self.days, self.of_row, self.in_reply = known[1]
+        messages = corpus.messages(rows)
+        is_wanted = messages.are_in_turns() & corpus.admits(Audience.SEARCH, rows)
+        self.sessions, self.prompts, self.replies, self.days, self.of_row, self.in_reply = _numbered(
+            call, corpus, rows, messages, is_wanted
+        )
         self.count = len(self.sessions)
 
     def of_slot(self, slot: int) -> int | None:
@@ -66,9 +54,7 @@ class Turns:
 
     def is_coding(self, slot: int) -> bool:
         """Return whether a memory is in a coding session."""
-        if len(found := (self._spoken == slot).nonzero()[0]):
-            return self._are_coding.item(found[0])
-        return self.corpus.messages_in(np.array([slot])).are_in(Kind.CODING).item()
+        return KINDS[places_at(self.call, self.corpus.documents, [slot])[0].kind] is Kind.CODING
 
     def is_work(self, slot: int) -> bool:
         """Return whether a memory is in a coding session that is not read as a chat; see ``Messages.are_work``."""
@@ -86,18 +72,18 @@ class Turns:
 
 
 def _numbered(
-    call: Call, corpus: Corpus, rows: IntArray, messages: NDArray[Any], is_wanted: BoolArray
+    call: Call, corpus: Corpus, rows: IntArray, messages: Messages, is_wanted: BoolArray
 ) -> tuple[NDArray[Any], ...]:
     """Return the arrays of ``Turns``, given the first passages of the messages."""
-    order = in_order(call, corpus.view, corpus.version.slots.take(rows), messages["session"])
+    order = in_order(call, corpus.view, messages.slots, messages.sessions)
     order = order.compress(is_wanted.take(order))
-    slots, messages = corpus.version.slots.take(rows.take(order)), messages.take(order)
-    sessions, is_reply = messages["session"], ~messages["is_prompt"]
+    slots, sessions = messages.slots.take(order), messages.sessions.take(order)
+    is_reply = ~messages.are(Part.PROMPT).take(order)
 
     # A reply shares a turn with the prompt before it. That may be one that was typed while the assistant worked.
     follows_prompt = np.zeros(len(slots), np.bool_)
     follows_prompt[1:] = ~is_reply[:-1] & (sessions[1:] == sessions[:-1])
-    is_first = ~(follows_prompt & messages["has_prompt"])
+    is_first = ~(follows_prompt & (messages.prompts().take(order) >= 0))
     turn_of_message = is_first.cumsum() - 1
 
     prompts, replies = np.full((2, np.count_nonzero(is_first)), -1)
@@ -110,14 +96,6 @@ def _numbered(
     of_row, in_reply = np.full(corpus.version.count, -1), np.zeros(corpus.version.count, np.bool_)
     of_row[passages], in_reply[passages] = turn_of_message.take(places), is_reply.take(places)
     return sessions.compress(is_first), prompts, replies, days, of_row, in_reply
-
-
-def _places(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
-    messages, found = corpus.messages_in(corpus.version.slots.take(rows)), np.empty(len(rows), _PLACE)
-    found["session"], found["is_in_turn"] = messages.sessions, messages.are_in_turns()
-    found["is_prompt"], found["has_prompt"] = messages.are(Part.PROMPT), messages.prompts() >= 0
-    found["is_coding"] = messages.are_in(Kind.CODING)
-    return found
 
 
 def captured_chats(corpus: Corpus) -> IntArray:
@@ -135,16 +113,6 @@ def captured_chats(corpus: Corpus) -> IntArray:
 
 
 def days_said(corpus: Corpus) -> FloatArray:
-    """Return ``days_of`` for each passage of the index, and 0 without a time. Do not modify the result."""
-    return corpus.by_row("days said", ("at",), lambda slots: np.nan_to_num(days_of(corpus.view, slots)))
-
-
-def days_of(view: GraphView, slots: IntArray, key: str = "at") -> FloatArray:
-    """Read a datetime property as days since 1970 in UTC, with their fractions; NaN for other values."""
-    times = view.property(Element.NODE, slots, key)
-    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
-        days = (times.arrays[0] + times.arrays[1] / 1e9) / 86_400
-        return days if times.mask is None else np.where(times.mask, np.nan, days)
-    if (nulls := times.nulls()) is not None and nulls.all():
-        return np.full(len(slots), np.nan)
-    return np.array([at.utc_ns() / DAY_NS if type(at) is DateTime else np.nan for at in paced(times.values())])
+    """Return ``days_of`` for each passage of the index, and 0 without a time."""
+    days = corpus.of_every_row("at")
+    return np.where(np.isnan(days), 0.0, days)

@@ -48,6 +48,9 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
     """
     store.prune_if_due()
     settle_indexes(store, changeset)
+    store.documents.position = position
+    if (rules := store.documents.rules) is not None:
+        store.documents.outdate(rules.outdated_by(store, changeset))
     for name in changeset.drop_indexes:
         store.indexes = {n: i for n, i in store.indexes.items() if n != name}
         store.schema_version += 1

@@ -31,6 +31,7 @@ from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import DELTA_EDGES_MAX
 from memoradb.core.values import Value
 
+from ..documents.index import DocumentIndex
 from ..graph.adjacency import UNUSED, Adjacency, AdjacencyState
 from ..graph.bitmaps import bitmap_of, slots_except
 from ..graph.combined import CombinedAdjacency
@@ -115,6 +116,7 @@ class GraphStore:
         """Stands for each key that no element has any more. Nothing writes to it."""
         self.key_indexes = {element: KeyIndex() for element in Element}
         self.indexes: dict[str, Index] = {}
+        self.documents = DocumentIndex()
         self.notes: dict[str, Value] = {}
         """Transactional metadata hidden from queries, such as the progress of an import. Copy-on-write."""
         self.requests: RequestTable | None = None
@@ -287,7 +289,7 @@ class GraphStore:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use of the graph, summed from per-structure totals without visiting elements."""
-        parts: list[Any] = [self.nodes, self.relationships, self.combined, self.deletions, self.hubs]
+        parts: list[Any] = [self.nodes, self.relationships, self.combined, self.deletions, self.hubs, self.documents]
         parts += self.indexes.values()
         states = [adjacency.state for adjacency in self.adjacency.values() if adjacency.state is not UNUSED]
         columns = [column for element in Element for _, column in self.used_columns(element)]

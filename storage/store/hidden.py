@@ -82,6 +82,8 @@ class Hidden(Struct):
     users: dict[tuple[Element, str], tuple[int, Any, bool]] = field(default_factory=dict)
     """For each property key, where the latest search for a visible user stopped, the key's stamp, and its result."""
     denial: Denial | None = None
+    border: BitMap = field(default_factory=BitMap)
+    """The visible nodes that have a hidden relationship, or had one."""
 
 
 def inside(column: Column, spaces: SpaceSet) -> BoolArray:
@@ -133,15 +135,16 @@ def hidden_in(
     if below(nodes, known.nodes_top) != known.nodes - deleted:
         known = Hidden()
     deleted = plain.deleted_relationships
-    relationships = known.relationships - deleted
+    relationships, border = known.relationships - deleted, known.border
     for slots in _batches(deleted, known.relationships_top, plain.relationships_top) if nodes else ():
         starts, ends = plain.endpoints(slots)
-        is_hidden = contained(starts, nodes) | contained(ends, nodes)
-        relationships |= bitmap_of(slots.compress(is_hidden))
+        from_hidden, to_hidden = contained(starts, nodes), contained(ends, nodes)
+        relationships |= bitmap_of(slots.compress(from_hidden | to_hidden))
+        if np.count_nonzero(crosses := from_hidden != to_hidden):
+            border = border | bitmap_of(np.where(from_hidden, ends, starts).compress(crosses))
     extent, counts = (_deletions(plain), plain.nodes_top, plain.relationships_top), _counts(plain, relationships, known)
-    return Hidden(
-        stamp, *extent, foreign, flagged, nodes, relationships, counts, known.family, known.users.copy(), denial
-    )
+    users = known.users.copy()
+    return Hidden(stamp, *extent, foreign, flagged, nodes, relationships, counts, known.family, users, denial, border)
 
 
 def _counts(plain: Snapshot, relationships: BitMap, known: Hidden) -> Counter[str]:

@@ -129,6 +129,9 @@ class Replay:
 def apply_merged(store: GraphStore, merged: Merged, position: int, keep_undo: bool = False) -> None:
     """Apply a merged batch. ``position`` is the log position of its last changeset."""
     store.prune_if_due()
+    store.documents.position = position
+    if (rules := store.documents.rules) is not None:
+        store.documents.outdate(rules.outdated_by_batch(store, merged))
     _introduce(store, merged)
     follow = _Follow(store, merged, keep_undo)
     _create_nodes(store, merged.nodes)

@@ -1,0 +1,103 @@
+"""Put the entries that the document index lacks into it. Storage has removed those that a commit outdates.
+
+A commit makes the entries of its new memories, and a few others. So does a search, for what has come by another way.
+The rest is left to a background job. The next checkpoint stores what it has done, so the next process goes on there.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+import numpy as np
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import uninterrupted
+from memoradb.core.columns import IntArray
+from memoradb.core.errors import MemoraDBError
+from memoradb.storage.background.job import Policy
+from memoradb.storage.documents.values import Records
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.view import GraphView
+
+from ..memo import MEMOS
+from ..state import State
+from .fields import MARKS, stored_of
+from .reader import RULES
+from .values import COLUMNS, Computed
+
+FEW: Final = 64
+"""The entries of older memories that a commit or a search makes itself. They take about 5 ms."""
+NEW_MAX: Final = 20_000
+"""The most new memories whose entries a commit waits for."""
+STEP: Final = 512
+"""The entries that are made together."""
+
+_POLICY: Final = Policy("index", is_awaited=False)
+_RECORD: Final = np.dtype(list(RULES.columns), align=True)
+_encode: Final = msgspec.msgpack.Encoder().encode
+
+
+def entries_of(view: GraphView, slots: IntArray) -> tuple[Records, list[bytes]]:
+    """Return the doc values and the encoded stored fields of some nodes."""
+    values, records = Computed(view, slots), np.zeros(len(slots), _RECORD)
+    for name in COLUMNS:
+        records[name] = values[name]
+    stored = stored_of(values)
+    first_marks = np.array([one.marks[0] if one.marks else 0 for one in stored])
+    for bit, name in enumerate(MARKS):
+        records[name] = first_marks & 1 << bit
+    records["is_long"] = [len(one.marks) > 1 for one in stored]
+    return records, list(map(_encode, stored))
+
+
+class Upkeep:
+    """Fills the index of one database. Thread-safe."""
+
+    def __init__(self, state: State) -> None:
+        self._storage = state.engine.storage
+        self._job = self._storage.supervisor.add(_POLICY, self._step, "documents")
+
+    def catch_up(self, first_new: int | None = None) -> None:
+        """Make the entries that are quick to make, and those of the memories from the slot ``first_new`` on."""
+        snapshot = self._storage.store.snapshot()
+        if not (lacking := _lacking(snapshot)):
+            return
+        count = 0 if first_new is None else lacking.range_cardinality(first_new, snapshot.nodes_top)
+        count = count if count <= NEW_MAX else 0
+        if len(lacking) - count <= FEW or snapshot.store.builder is None:  # without threads, each call does a part
+            count += FEW
+        else:
+            self._job.start()
+        try:
+            with uninterrupted():
+                _fill(snapshot, lacking[max(0, len(lacking) - count) :])
+        except MemoraDBError as error:  # the caller needs no entry, and its commit must not seem to fail
+            self._job.failed(error)
+
+    def _step(self) -> float | None:
+        """Make the newest entries that are lacking, since those are asked for most."""
+        snapshot = self._storage.store.snapshot()
+        lacking = _lacking(snapshot)
+        _fill(snapshot, lacking[max(0, len(lacking) - STEP) :])
+        if lacking and (builder := snapshot.store.builder) is not None:
+            builder.on_rebuilt()
+        return 0.0 if len(lacking) > STEP else None
+
+
+def _lacking(snapshot: Snapshot) -> BitMap:
+    index = snapshot.store.documents
+    if index.rules is not RULES:
+        index.adopt(RULES)
+    return snapshot.nodes_with_label(RULES.label) - index.values.slots
+
+
+def _fill(snapshot: Snapshot, nodes: BitMap) -> None:
+    memos = MEMOS.set(None)  # those of a restricted caller must get no text of another space
+    try:
+        for first in range(0, len(nodes), STEP):
+            slots = slots_of(nodes[first : first + STEP])
+            snapshot.store.documents.put(slots, *entries_of(snapshot, slots), snapshot.position)
+    finally:
+        MEMOS.reset(memos)

@@ -1,0 +1,68 @@
+"""The document index in a checkpoint.
+
+    nodes/index-stored      the head: the rules, and the position at which the entries hold
+    nodes/index-stored-3    a block: the entries of one range of slots
+
+A block is written again whenever one of its entries has changed. So no file of a checkpoint has an outdated entry, and
+a purge has nothing of its own to do here. Any block may be missing.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from itertools import accumulate
+from typing import Final
+
+import numpy as np
+
+from memoradb.core.columns import IntArray
+
+from ..disk.section import Section
+from .values import Records
+
+HEAD: Final = "nodes/index-stored"
+BLOCK_BITS: Final = 12
+"""A block covers 4,096 slots. That is 2 MB of short memories, as much as a checkpoint rewrites of a changed column."""
+
+
+class Block:
+    """Reads the section of a block. Each array is verified when it is first used, which raises ``CorruptionError``."""
+
+    def __init__(self, section: Section) -> None:
+        self.section = section
+
+    def values(self, dtype: np.dtype[np.void]) -> tuple[IntArray, Records]:
+        """Return the ascending slots and their doc values."""
+        arrays = self.section.arrays
+        return arrays["slots"].astype(np.int64), arrays["values"].view(dtype)
+
+    @cached_property
+    def _fields(self) -> tuple[memoryview, memoryview, memoryview]:
+        arrays = self.section.arrays
+        self.section.verify_padding()
+        return arrays["slots"].data, arrays["starts"].data, arrays["fields"].data
+
+    def fields(self, slot: int) -> memoryview | None:
+        """Return the stored fields of a node, if it has an entry here."""
+        slots, starts, data = self._fields
+        place = bisect_left(slots, slot)
+        return data[starts[place] : starts[place + 1]] if place < len(slots) and slots[place] == slot else None
+
+
+def section_of(number: int, slots: IntArray, records: Records, fields: Sequence[bytes | memoryview]) -> Section:
+    """Return the section of a block with these entries."""
+    arrays = {
+        "slots": slots.astype(np.int32),
+        "values": records.view(np.uint8),
+        "starts": np.array([0, *accumulate(map(len, fields))], np.int64),
+        "fields": np.frombuffer(b"".join(fields), np.uint8),
+    }
+    return Section(f"{HEAD}-{number}", arrays, {"rows": len(slots)})
+
+
+def blocks_among(sections: Mapping[str, Section]) -> dict[int, Block]:
+    """Return the blocks of a checkpoint, by number."""
+    prefix = f"{HEAD}-"
+    return {int(name[len(prefix) :]): Block(one) for name, one in sections.items() if name.startswith(prefix)}

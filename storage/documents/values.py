@@ -1,0 +1,64 @@
+"""The doc values of the document index in memory: one record of fixed size for each entry."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import IntArray
+
+from ..index.slot_rows import SlotRows
+from ..merge_policy import ENTRIES
+
+Records = NDArray[Any]
+"""A structured array with a field for each doc value."""
+
+ROWS_MIN: Final = 64
+
+
+class Values:
+    """Supports one writer and concurrent readers: a record never changes, and is complete before its slot has it."""
+
+    def __init__(self, slots: IntArray, records: Records) -> None:
+        self.slots = BitMap()
+        """The nodes that have a record."""
+        self.rows = SlotRows()
+        self.records = records[:0]
+        """Has room for more, and keeps the records that were removed."""
+        self.flags: set[str] = set()
+        """The boolean doc values that are or were true in some record."""
+        self._count = 0
+        self.put(slots, records)
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes."""
+        return self.records.nbytes + self.rows.memory_bytes
+
+    def put(self, slots: IntArray, records: Records) -> None:
+        """Add the records of nodes that have none."""
+        first, stop = self._count, self._count + len(slots)
+        if stop > len(self.records):
+            larger = np.zeros(stop + max(ROWS_MIN, stop // 4), records.dtype)
+            larger[:first] = self.records[:first]
+            self.records = larger
+        self.records[first:stop] = records
+        for name in records.dtype.names or ():
+            if records.dtype[name].kind == "b" and name not in self.flags and np.count_nonzero(records[name]):
+                self.flags.add(name)
+        self._count = stop
+        self.rows.put(slots, np.arange(first, stop))
+        self.slots.update(slots.tolist())
+
+    def without(self, removed: BitMap) -> Values:
+        """Remove the records of some nodes that have one. Return a new table if this one has become wasteful."""
+        self.slots -= removed
+        self.rows.remove_all(slots_of(removed))
+        if not ENTRIES.is_wasteful(len(self.slots), self._count - len(self.slots) - ROWS_MIN):
+            return self
+        slots = slots_of(self.slots)
+        return Values(slots, self.records.take(self.rows.take(slots)))
