@@ -34,10 +34,18 @@ class Arrays(dict[str, "Cache"]):
 
 def snapshot_of(view: GraphView) -> Snapshot | None:
     """Return the snapshot that a view shows unchanged, if there is one. Reading it records nothing."""
+    if type(view) is Snapshot:
+        return view
     plain = untracked(view)
     if isinstance(plain, Overlay):
         return plain.base if plain.changes.is_untouched else None
     return plain if isinstance(plain, Snapshot) else None
+
+
+def note_reads(view: Recorder, keys: tuple[str, ...], slots: IntArray) -> None:
+    """Record that a serializable transaction depends on some properties, which it has taken from a cache."""
+    for key in keys:
+        view.reads.property(Element.NODE, slots, key)
 
 
 def stamp_of(view: GraphView, keys: tuple[str, ...], slots: IntArray | None = None) -> object | None:
@@ -48,8 +56,7 @@ def stamp_of(view: GraphView, keys: tuple[str, ...], slots: IntArray | None = No
     if isinstance(view, Recorder) and keys:
         if slots is None:
             return None
-        for key in keys:
-            view.reads.property(Element.NODE, slots, key)
+        note_reads(view, keys, slots)
     snapshot = snapshot_of(view)
     return None if snapshot is None else snapshot.property_stamp(keys)
 

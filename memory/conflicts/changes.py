@@ -11,7 +11,6 @@ from enum import IntEnum
 from typing import Final, TypeAlias
 
 from .outlines import Outline
-from .updates import outdates
 
 FEW: Final = 5
 """The most memories that may have the words of a pair, if only these link it."""
@@ -31,11 +30,9 @@ class Certainty(IntEnum):
     SURE = 3
 
 
-def certainty(new: Outline, old: Outline, count: Count) -> Certainty:
-    """Return how sure it is that a statement takes the place of an earlier one."""
-    if outdates(new.statement, old.statement):
-        return Certainty.SURE
-    if new.statement.counts_once and old.statement.counts_once and not (new.is_change or new.is_news):
+def loose_certainty(new: Outline, old: Outline, count: Count) -> Certainty:
+    """Return how sure it is that a statement takes the place of an earlier one, if it does not by ``outdates``."""
+    if new.counts_once and old.counts_once and not (new.is_change or new.is_news):
         return Certainty.NONE  # two payments
     words = shared_by(new, old) - {new.voice}
     is_named = _names_as_former(new, old)
@@ -115,7 +112,7 @@ def _has_other_amount(new: Outline, old: Outline, count: Count) -> bool:
     """Return whether a statement gives another number for the same rare thing, and adds no more than its verb."""
     if not _differ(new, old, "number") or new.values["number"] <= old.values["number"]:
         return False
-    if old.statement.counts_once or (new.statement.counts_once and not new.is_change):
+    if old.counts_once or (new.counts_once and not new.is_change):
         return False
     if not {*old.subject} <= {*new.terms} or (new.subject != old.subject and {*new.subject} & {*old.subject}):
         return False

@@ -25,7 +25,7 @@ from ..model.typed import SENTENCE_END
 from ..text.date_tense import IRREGULAR_PAST
 from ..text.secrets import without_marks
 from .contradictions import NEGATION, PRONOUNS
-from .updates import Statement, kind_of, statement_of
+from .updates import Signature, Statement, counts_once, kind_of, signature_of, statement_of
 
 SENTENCES_MAX: Final = 2
 """The most sentences of a brief text. Of 101 successors that were guessed for longer messages of LoCoMo, 38 pushed the
@@ -46,6 +46,7 @@ _NEWS: Final = lazy_pattern(r"\W(?:new|again|since|started|joined|became|bought|
 _FORMER: Final = lazy_pattern(
     rf"\W(?:(?:{_ENDS}|from(?= .+ to ))\b|(?P<after>(?:is|are|was|were|been) (?:gone|over$|{_ENDED})))"
 )
+_NONE: Final = frozenset[str]()
 _FORMER_MAX: Final = 3
 """The most terms of a thing that is said to have ended."""
 _NO_CLAIM: Final = lazy_pattern(r"\W(?:also|too|another|as well|second|might|maybe|would|could|if|whether)\b")
@@ -77,14 +78,15 @@ class Glance:
         self.has_number = _DIGIT.search(text) is not None
 
     @cached_property
-    def statement(self) -> Statement:
-        """Its clauses."""
-        return statement_of(self._text, self._speaker)
+    def signature(self) -> Signature:
+        """That of its clauses."""
+        return signature_of(statement_of(self._text, self._speaker))
 
     @cached_property
-    def keys(self) -> frozenset[str]:
-        """Those of its ``statement``."""
-        return self.statement.keys
+    def numbers(self) -> frozenset[str]:
+        """The terms that are numbers, if it has a digit."""
+        words = _WORD.findall(_UNSAID.sub("", without_marks(self._text))) if self.has_number else ()
+        return frozenset([_term(word) for word in map(str.lower, words) if _kind(word) == "number"]) - {""}
 
     @cached_property
     def terms(self) -> frozenset[str]:
@@ -106,13 +108,16 @@ class Glance:
     @cached_property
     def is_claim(self) -> bool:
         """False if it asks, supposes, or adds to something."""
-        return "?" not in self._text and _NO_CLAIM.search(_padded(_UNSAID.sub("", self._text))) is None
+        return _is_claim(self._text)
 
 
 class Outline(Struct, frozen=True, gc=False):
     """A short text as search terms."""
 
-    statement: Statement
+    text: str
+    speaker: str
+    counts_once: bool
+    """See ``Statement``."""
     terms: list[str]
     """In their order, without words of change. The speaker's name stands for "I"."""
     topic: frozenset[str]
@@ -144,6 +149,11 @@ class Outline(Struct, frozen=True, gc=False):
     is_settled: bool
     """False if it tells of a plan, or denies the change."""
 
+    @property
+    def statement(self) -> Statement:
+        """Its clauses."""
+        return statement_of(self.text, self.speaker)
+
 
 @lru_cache(16_384)
 def _term(word: str) -> str:
@@ -154,6 +164,10 @@ def _term(word: str) -> str:
 @lru_cache(16_384)
 def _kind(word: str) -> str | None:
     return "day" if _CLOCK.fullmatch(word) else kind_of(word)
+
+
+def _is_claim(text: str) -> bool:
+    return "?" not in text and _NO_CLAIM.search(_padded(_UNSAID.sub("", text))) is None
 
 
 def _padded(text: str) -> str:
@@ -206,9 +220,11 @@ def outline_of(text: str, speaker: str) -> Outline:
     after_verb = list(dropwhile(not_, each[verb:]))[1:]
     denial = change and NEGATION.search(lowered.replace("n't", " not"))
     is_denied = bool(change and denial and denial.end() <= change.start())
-    former, lead = _former(lowered)
+    former, lead = _former(lowered) if change or "from " in lowered or " over" in lowered else (_NONE, _NONE)
     return Outline(
-        statement=statement_of(text, speaker),
+        text=text,
+        speaker=speaker,
+        counts_once=counts_once(text),
         terms=terms,
         topic=frozenset(terms).difference(values.get("number", ()), values.get("day", ())),
         implied=frozenset() if "day" in values else _implied(lowered),
@@ -223,7 +239,7 @@ def outline_of(text: str, speaker: str) -> Outline:
         is_change=change is not None,
         is_news=news is not None,
         is_event=bool(_PAST.search(lowered) if verb == 0 else _PAST.fullmatch(_padded("".join(said[verb : verb + 1])))),
-        is_claim=glance_at(text, speaker).is_claim,
+        is_claim=_is_claim(text),
         is_settled=not (is_denied or _NOT_YET.search(lowered) or PRONOUNS.intersection(said[:1])),
     )
 

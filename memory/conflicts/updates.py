@@ -40,11 +40,14 @@ _MOVE: Final = lazy_pattern(
     r" (?:(?:is|was|has|have|has been) )?(?:(moved|relocated)|changed|rescheduled|postponed)(?: from .+?)? to (\S+)"
 )
 _NEW_JOB: Final = lazy_pattern(r" (?:has |have )?(?:started|took|taken|got|begun|began) job (?=at |as )")
-_ONE_VALUE: Final = lazy_pattern(
-    r".* (?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
+_ONE_VALUE_WORDS: Final = lazy_pattern(
+    r" (?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
     r"|(?:name|favorite(?: \S+){1,3}|address|email|number|manager|boss|job|deadline|version|default(?: \S+)?) is)(?= )"
 )
+_ONE_VALUE: Final = lazy_pattern(f".*{_ONE_VALUE_WORDS.pattern}")
 """Matches up to a value of which there is only one."""
+_VALUE: Final = lazy_pattern(f" (?:{NUMBER.pattern}|{DAY.pattern})")
+_DIGIT: Final = lazy_pattern(r"\d")
 _AMOUNT_OF_EVENT: Final = lazy_pattern(
     rf"(?=\D*\d)(?:\D*?\b(?<!is )(?<!are )(?:{IRREGULAR_PAST}|(?<=[^s] )cost)\b"
     r"|(?!.*\b(?:from|as of|since) ).*\btoday\b)"
@@ -54,7 +57,7 @@ FACT_CHARACTERS_MAX: Final = 200
 """The length of the longest sentence that counts as a fact that was said in passing."""
 
 
-class Claim(Struct, frozen=True, gc=False, array_like=True):
+class Claim(Struct, frozen=True, gc=False):
     """One clause, without articles, negations and words of change. It starts with its subject."""
 
     words: tuple[str, ...]
@@ -94,11 +97,10 @@ class Statement(Struct, frozen=True, gc=False):
 @memoized
 def statement_of(text: str, speaker: str) -> Statement:
     """Analyse a text. ``speaker`` is the name that "I" stands for."""
-    text = _CONTRACTED.sub(lambda found: _SPELLED_OUT.get(found[0], ""), text.replace("\u2019", "'"))
     forms = _forms_for(speaker)
     claims: list[Claim] = []
     keys: list[str] = []
-    for clause in _CLAUSE_END.split(text):
+    for clause in _CLAUSE_END.split(_spelled_out(text)):
         if "?" in clause or len(written := _WORD.findall(clause)) < 2:
             continue
         said = list(map(str.lower, written))
@@ -115,7 +117,17 @@ def statement_of(text: str, speaker: str) -> Statement:
             stems = tuple(map(stem, words))
             claims.append(Claim(tuple(words), stems, tuple(written), bool(denials)))
             keys += " ".join(stems[:2]), " ".join((stems[0], "", *stems[2:]))
-    return Statement(tuple(claims), frozenset(keys), _AMOUNT_OF_EVENT.match(text.lower()) is not None)
+    return Statement(tuple(claims), frozenset(keys), counts_once(text))
+
+
+def counts_once(text: str) -> bool:
+    """Return ``Statement.counts_once``."""
+    return _DIGIT.search(text) is not None and _AMOUNT_OF_EVENT.match(_spelled_out(text).lower()) is not None
+
+
+def _spelled_out(text: str) -> str:
+    text = text.replace("\u2019", "'")
+    return _CONTRACTED.sub(lambda found: _SPELLED_OUT.get(found[0], ""), text) if "'" in text else text
 
 
 @memoized
@@ -128,6 +140,40 @@ def _forms_for(speaker: str) -> dict[str, str]:
 
 def _after_move(move: re.Match[str]) -> str:
     return f" lives in {move[2]}" if move[1] and not kind_of(move[2]) else f" is {move[2]}"
+
+
+class Signature(Struct, frozen=True, gc=False, array_like=True):
+    """Enough of a ``Statement`` to rule out nearly all others that it cannot take the place of."""
+
+    keys: frozenset[str]
+    """Two statements without a denial share one of these if one ``outdates`` the other."""
+    starts: tuple[str, ...]
+    """The first two stems of each claim."""
+    denials: tuple[str, ...]
+    """The same of the claims that are denied."""
+
+    def may_compete(self, other: Signature) -> bool:
+        """Return False only if neither statement ``outdates`` the other."""
+        if not self.keys.isdisjoint(other.keys):
+            return True
+        return any(map(other.starts.__contains__, self.denials)) or any(map(self.starts.__contains__, other.denials))
+
+
+def signature_of(statement: Statement) -> Signature:
+    """Return a key for each way in which ``_replaces`` can hold."""
+    keys, starts, denials = list[str](), list[str](), list[str]()
+    for claim in statement.claims:
+        starts.append(start := " ".join(claim.stems[:2]))
+        if claim.is_denied:
+            denials.append(start)
+            continue
+        if _VALUE.search(said := " ".join(claim.words)) or _ONE_VALUE_WORDS.search(said):
+            keys.append(start)
+        # Opposites differ in one word, so they agree in the first or the second half of the others.
+        rest = list(filterfalse(_LINKS.__contains__, claim.stems[1:]))
+        subject, half = f"{len(rest)} {claim.stems[0]}", len(rest) // 2
+        keys += f"{subject} {' '.join(rest[:half])} <", f"{subject} > {' '.join(rest[half:])}"
+    return Signature(frozenset(keys), tuple(starts), tuple(denials))
 
 
 def outdates(new: Statement, old: Statement) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from functools import cached_property
 from typing import Any, Final, TypeAlias
 
 import msgspec
@@ -16,7 +15,7 @@ from memoradb.storage.text.passages import passages
 from memoradb.storage.view import Element, GraphView
 
 from ..conflicts.outlines import Glance, Outline, glance_at, outline_of
-from ..conflicts.updates import Claim, Statement
+from ..conflicts.updates import Signature, Statement, statement_of
 from ..graph.names import speaker_of
 from ..local_time import is_announced, referred
 from ..model.conversation import role_of
@@ -43,7 +42,6 @@ KEYS: Final = (
 _COLUMNS_MIN: Final = 12
 """The nodes from which their properties are read faster as columns than one by one."""
 _encode: Final = msgspec.msgpack.Encoder().encode
-_decode_claims: Final = msgspec.msgpack.Decoder(tuple[Claim, ...]).decode
 
 
 class Place(Struct, array_like=True, gc=False):
@@ -77,7 +75,7 @@ class Shown(Struct, array_like=True, gc=False):
     """Unless the memory was stated, edited or confirmed after that."""
 
 
-class StoredGlance(Struct, array_like=True, dict=True):
+class StoredGlance(Struct, array_like=True, gc=False):
     """All that a ``Glance`` finds."""
 
     is_change: bool
@@ -86,14 +84,8 @@ class StoredGlance(Struct, array_like=True, dict=True):
     is_brief: bool
     is_claim: bool
     terms: frozenset[str]
-    keys: frozenset[str]
-    counts_once: bool
-    encoded_claims: Raw
-
-    @cached_property
-    def statement(self) -> Statement:
-        """Its clauses."""
-        return Statement(_decode_claims(self.encoded_claims), self.keys, self.counts_once)
+    numbers: frozenset[str]
+    signature: Signature
 
 
 AnyGlance: TypeAlias = Glance | StoredGlance
@@ -115,6 +107,11 @@ class Said(Struct, gc=False):
     """Enough of its wording to rule out most pairs."""
 
     @property
+    def statement(self) -> Statement:
+        """Its clauses."""
+        return statement_of(self.text, self.speaker)
+
+    @property
     def outline(self) -> Outline:
         """Its wording."""
         return outline_of(self.text, self.speaker)
@@ -130,11 +127,12 @@ class Stored(Struct, array_like=True, gc=False):
     """A byte for each passage; see ``MARKS``."""
     place: Place | None
     """None for a message of an earlier release, whose place is inferred."""
-    shown: Shown
+    encoded_shown: Raw
     encoded_said: Raw
 
 
 decode: Final = msgspec.msgpack.Decoder(Stored).decode
+decode_shown: Final = msgspec.msgpack.Decoder(Shown).decode
 decode_said: Final = msgspec.msgpack.Decoder(tuple[str, tuple[int, int], bool, bool, StoredGlance] | None).decode
 """Gives the fields of ``Said`` from ``speaker`` on."""
 
@@ -234,7 +232,14 @@ def stored_of(values: Computed) -> list[Stored]:
         marks = bytes([names_time(one) | is_standing(one) << 1 for one in checked(texts)])
         whole = text if texts == [text] else None
         found.append(
-            Stored(id, whole, marks, None if is_old else place, shown, Raw(_encode(said and _fields_of(said))))
+            Stored(
+                id,
+                whole,
+                marks,
+                None if is_old else place,
+                Raw(_encode(shown)),
+                Raw(_encode(said and _fields_of(said))),
+            )
         )
     return found
 
@@ -242,5 +247,6 @@ def stored_of(values: Computed) -> list[Stored]:
 def _fields_of(said: Said) -> tuple[object, ...]:
     one = said.glance
     flags = one.is_change, one.has_number, one.is_news, one.is_brief, one.is_claim
-    glance = *flags, sorted(one.terms), sorted(one.keys), one.statement.counts_once, one.statement.claims
+    signature = sorted(one.signature.keys), one.signature.starts, one.signature.denials  # the same in each process
+    glance = *flags, sorted(one.terms), sorted(one.numbers), signature
     return said.speaker, said.time, said.is_record, said.is_reply, glance

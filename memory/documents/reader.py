@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Any, Final, TypeAlias
+from weakref import ref
 
 import numpy as np
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.version import __version__
+from memoradb.storage.documents.index import DocumentIndex
 from memoradb.storage.documents.rules import Rules
 from memoradb.storage.documents.values import Records
-from memoradb.storage.graph.bitmaps import contained
+from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.store.graph_store import GraphStore
@@ -21,21 +25,34 @@ from memoradb.storage.text.settings import LAYOUT
 from memoradb.storage.view import Element, GraphView
 
 from ..cache import snapshot_of
-from .fields import KEYS, MARKS, Properties, Said, Shown, Stored, decode, decode_said, said_of, shown_of
-from .values import COLUMNS, Computed
+from ..model.errata import ERRATA
+from ..model.former import CORRECTS, FORMER
+from ..model.reach import REACH
+from ..schema import EDITED_TO
+from .fields import KEYS, MARKS, Properties, Said, Shown, Stored, decode, decode_said, decode_shown, said_of, shown_of
+from .values import COLUMNS, VALUE_KEYS, Computed
 
 REVISION: Final = 1
 """Increase this when the same graph gives other entries. Each release makes its own anyway."""
+
+OF_CHANGES: Final = (
+    *("status", FORMER, ERRATA, "valid_to", "project", REACH, "space", "id", "content"),
+    *("ended_by", "removed", "withheld", "kind", CORRECTS, "key", "sources", EDITED_TO),
+)
+"""The properties that ``model.changed`` reads. The index tells it when they have changed."""
 
 RULES: Final = Rules(
     origin=f"{__version__}, revision {REVISION}, passages {LAYOUT}, {origin_of_words('conversation')}",
     label="Memory",
     columns=(*((name, type) for name, (type, _) in COLUMNS.items()), *((name, "?") for name in (*MARKS, "is_long"))),
-    keys=(*KEYS, "kind", "excluded", "importance", "pinned", "held"),
+    keys=tuple(dict.fromkeys((*KEYS, *VALUE_KEYS, *OF_CHANGES))),
     types=("IN_SESSION", "ANSWERS", "NEXT", "FROM"),
     copied={"id": "IN_SESSION", "kind": "IN_SESSION", "at": "FROM"},
 )
 """The ``MARKS`` among the doc values are those of the first passage, and ``is_long`` tells whether there are more."""
+_NONE: Final = BitMap()
+
+Stamp: TypeAlias = "tuple[ref[DocumentIndex], int]"
 
 
 class Completed(dict[str, NDArray[Any]]):
@@ -54,38 +71,80 @@ DocValues: TypeAlias = "Records | Completed | Computed"
 """Has an array for each name in ``values.COLUMNS``. Do not modify them."""
 
 
-class Documents:
-    """Serves one statement. A transaction uses the index until it writes, unless its reads must be recorded."""
+class Documents(dict[int, Stored | None]):
+    """Maps a slot to the node's stored fields, or to None if the index lacks them.
+
+    It serves one statement. A transaction uses the index until it writes, unless its reads must be recorded.
+    """
+
+    _index: DocumentIndex | None = None
+    _border: BitMap = _NONE
+    """The nodes next to hidden ones, of which their entries would tell."""
+    _position = 0
 
     def __init__(self, view: GraphView) -> None:
         self.view, self._snapshot = view, (snapshot := snapshot_of(view))
-        self._index = None if snapshot is None or type(view) is Recorder else snapshot.store.documents
-        self._stored: dict[int, Stored | None] = {}
-        # The entry of a node next to a hidden one tells of that.
-        self._border = snapshot.hidden.border if type(snapshot) is Guarded else ()
-        self._position = snapshot.position if snapshot else 0
-        if snapshot is not None and snapshot.store.documents.rules is not RULES:
-            snapshot.store.documents.adopt(RULES)
+        if snapshot is not None:
+            index, self._position = snapshot.store.documents, snapshot.position
+            if index.rules is not RULES:
+                index.adopt(RULES)
+            if type(view) is not Recorder:
+                self._index = index
+            if type(snapshot) is Guarded:
+                self._border = snapshot.hidden.border
 
-    @property
-    def is_complete(self) -> bool:
-        """Whether the index has every memory of the view, as it is there."""
-        if (snapshot := self._snapshot) is None:
-            return False
-        index = snapshot.store.documents
-        has_all = snapshot.plain.nodes_with_label(RULES.label) <= index.values.slots
-        return has_all and index.changed_at <= self._position
+    def __missing__(self, slot: int) -> Stored | None:
+        found = None
+        if (index := self._index) is not None and slot >= 0 and (data := index.fields(slot)) is not None:
+            changed = _NONE if index.changed_at <= self._position else index.changed_since(self._position)
+            if changed is not None and slot not in changed and slot not in self._border:
+                found = decode(data)
+        self[slot] = found
+        return found
 
     def is_behind(self, store: GraphStore) -> bool:
         """Return whether the view is a state of this store, and could use entries that the index lacks."""
-        return self._index is store.documents and not self.is_complete
+        return (
+            self._index is store.documents and not self.view.nodes_with_label(RULES.label) <= self._index.values.slots
+        )
 
-    def may_have(self, *flags: str) -> bool:
-        """Return False if these boolean doc values are false for all memories. It only saves time."""
+    def _flagged(self, name: str) -> tuple[BitMap, BitMap]:
+        """Return the memories of which the index has a boolean doc value as true, and those that it cannot tell of."""
+        memories = self.view.nodes_with_label(RULES.label)
         if self._snapshot is None:
-            return True
-        values = self._snapshot.store.documents.values
-        return not (self.is_complete and values.flags.isdisjoint(flags)) or bool(self._border and "is_coding" in flags)
+            return _NONE, memories
+        index = self._snapshot.store.documents
+        values = index.values
+        unknown, flagged = memories - values.slots, memories & values.flagged[name]
+        if (changed := index.changed_since(self._position)) is None:
+            return _NONE, memories
+        if changed or self._border:
+            unknown |= memories & (changed | self._border)
+        return flagged - unknown if unknown else flagged, unknown
+
+    def may_have(self, name: str) -> bool:
+        """Return False if the index shows that a boolean doc value is false for all memories."""
+        return any(self._flagged(name))
+
+    def having(self, name: str) -> BitMap:
+        """Return the memories of which a boolean doc value is true. A transaction may record none of these reads."""
+        flagged, unknown = self._flagged(name)
+        if not unknown:
+            return flagged
+        slots = slots_of(unknown)
+        return flagged | bitmap_of(slots.compress(Computed(self.view, slots)[name]))
+
+    @property
+    def stamp(self) -> Stamp | None:
+        """What identifies the view for ``are_as_at``; None if it has changes of its own."""
+        return self._snapshot and (ref(self._snapshot.store.documents), self._position)
+
+    def are_as_at(self, stamp: Stamp | None, memories: BitMap) -> bool:
+        """Return True if some memories have the same properties here as in another view, of those in ``RULES``."""
+        if self._snapshot is None or stamp is None or (index := stamp[0]()) is not self._snapshot.store.documents:
+            return False
+        changed = index.changed_since(min(stamp[1], self._position))
+        return changed is not None and not changed.intersect(memories)
 
     def values(self, slots: IntArray) -> DocValues:
         """Return the doc values of some nodes. The slot -1 stands for no node."""
@@ -107,29 +166,17 @@ class Documents:
             return records
         return Completed(records, is_lacking, Computed(self.view, slots.compress(is_lacking)))
 
-    def stored(self, slot: int) -> Stored | None:
-        """Return a node's stored fields if the index has them."""
-        if slot in self._stored:
-            return self._stored[slot]
-        found = None
-        if (index := self._index) is not None and slot >= 0 and (data := index.fields(slot)) is not None:
-            changed = () if index.changed_at <= self._position else index.changed_since(self._position)
-            if changed is not None and slot not in changed and slot not in self._border:
-                found = decode(data)
-        self._stored[slot] = found
-        return found
-
     def shown(self, slots: Sequence[int]) -> list[Shown]:
         """Return the fields of some memories' results that no question affects."""
-        each = list(map(self.stored, slots))
+        each = list(map(self.__getitem__, slots))
         if None not in each:
-            return [one.shown for one in each if one]
+            return [decode_shown(one.encoded_shown) for one in each if one]
         made = iter(shown_of(*self._lacking(slots, each)))
-        return [one.shown if one else next(made) for one in each]
+        return [decode_shown(one.encoded_shown) if one else next(made) for one in each]
 
     def said(self, slots: Sequence[int]) -> list[Said | None]:
         """Return each memory as a ``Said``, or None if it can be in no pair."""
-        each = list(map(self.stored, slots))
+        each = list(map(self.__getitem__, slots))
         made = iter(said_of(*self._lacking(slots, each)) if None in each else ())
         found: list[Said | None] = []
         for slot, one in zip(slots, each, strict=True):

@@ -6,6 +6,7 @@ The rest is left to a background job. The next checkpoint stores what it has don
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Final
 
 import msgspec
@@ -18,10 +19,12 @@ from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.background.job import Policy
 from memoradb.storage.documents.values import Records
+from memoradb.storage.store.search_indexes import is_fulltext
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 from ..memo import MEMOS
+from ..schema import TEXT_INDEX
 from ..state import State
 from .fields import MARKS, stored_of
 from .reader import RULES
@@ -75,6 +78,14 @@ class Upkeep:
                 _fill(snapshot, lacking[max(0, len(lacking) - count) :])
         except MemoraDBError as error:  # the caller needs no entry, and its commit must not seem to fail
             self._job.failed(error)
+
+    def follow(self, first_new: int) -> None:
+        """Run ``catch_up`` after a commit, and prepare the full-text index for the next search."""
+        self.catch_up(first_new)
+        snapshot = self._storage.store.snapshot()
+        if is_fulltext(index := snapshot.store.indexes.get(TEXT_INDEX)) and index.is_settled:
+            with suppress(MemoraDBError), uninterrupted():  # the next search reports it
+                index.reader(snapshot.position, snapshot.text_graph()).prepare()
 
     def _step(self) -> float | None:
         """Make the newest entries that are lacking, since those are asked for most."""

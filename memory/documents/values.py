@@ -16,8 +16,10 @@ from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import Kind, Part
+from ..model.errata import ERRATA
+from ..model.former import FORMER
 from ..model.restrictions import are_spoken, have, neighbours
-from ..schema import MEDIUM, Source
+from ..schema import FORGOTTEN, MEDIUM, Source
 
 PARTS: Final = (None, *Part)
 KINDS: Final = (None, *Kind)
@@ -65,6 +67,15 @@ def _fading_since(values: Computed) -> FloatArray:
     return days
 
 
+def _may_have_changed(values: Computed) -> BoolArray:
+    """Return a mask of the memories that may have taken a claim back; see ``model.changed``."""
+    view, slots = values.view, values.slots
+    found = codes(view, slots, "status", (None, "ended", *FORGOTTEN)) > 0
+    for key in filter(view.property_keys().__contains__, (FORMER, ERRATA, "valid_to")):
+        found |= have(view, slots, key)
+    return found
+
+
 def _neighbour(type: str, direction: Direction) -> Callable[[Computed], IntArray]:
     return lambda values: neighbours(values.view, values.slots, type, direction)
 
@@ -83,9 +94,15 @@ COLUMNS: Final[dict[str, tuple[str, Callable[[Computed], NDArray[Any]]]]] = {
     "source": ("i1", lambda values: codes(values.view, values.slots, "source", SOURCES)),
     "is_old": ("?", _are_old),
     "is_coding": ("?", lambda values: values["kind"] == KINDS.index(Kind.CODING)),
+    "has_changed": ("?", _may_have_changed),
     "is_excluded": ("?", lambda values: have(values.view, values.slots, "excluded")),
 }
-"""The stored type of each doc value, and the function that computes it. ``upkeep.RULES`` lists what they read."""
+"""The stored type of each doc value, and the function that computes it."""
+VALUE_KEYS: Final = (
+    *("at", "checked_at", "pinned", "held", "importance", "message", "kind", "source", "speaker", "role"),
+    *("excluded", "status", FORMER, ERRATA, "valid_to"),
+)
+"""The properties that those read. ``reader.RULES`` has the relationships."""
 
 
 def codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | None]) -> IntArray:

@@ -3,35 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from functools import partial
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, NamedTuple
 
 import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
+from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.view import Element
 
-from ..cache import Arrays, Cache, stamp_of
+from ..cache import note_reads
 from ..call import Call
+from ..documents.reader import OF_CHANGES, Documents, Stamp
 from ..graph.membership import entries_of, source_in
 from ..graph.metadata import CONDITION, wanted
-from ..schema import CURRENT, EDITED_TO, FORGOTTEN
+from ..schema import CURRENT, EDITED_TO
 from .conversation import Kind
 from .errata import ERRATA, NONE, errata_in
 from .former import CORRECTS, FORMER, Former, Secret, former_in
 from .keys import KEY_PREFIX
 from .reach import REACH, Reach, reach_of
-from .restrictions import have
 from .status import may_lapse, status_then, would_lapse
 
-_DECIDING: Final = ("status", FORMER, ERRATA, "valid_to")
-_PLACE: Final = ("project", REACH, "space")
-_OF_IMPORT: Final = ("key", "sources", EDITED_TO)
-_READ: Final = (*_DECIDING, *_PLACE, "id", "content", "ended_by", "removed", "withheld", "kind", CORRECTS, *_OF_IMPORT)
 _SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
 
 
@@ -72,47 +68,51 @@ class Change(Struct, frozen=True):
         return self.texts if self.kept is None else (*self.texts, self.kept)
 
 
+class _Listed(NamedTuple):
+    """A list of changes, and what it was made from."""
+
+    stamp: Stamp | None = None
+    memories: BitMap | None = None
+    lapsed: object = None
+    changes: tuple[Change, ...] = ()
+
+
 class _Known:
-    last: tuple[object, tuple[Change, ...]] = None, ()
-    """What the last committed list of changes depends on, and that list."""
+    last = _Listed()
 
 
 def changes(call: Call) -> tuple[Change, ...]:
     """Return the changes in the spaces that the caller may read. It is the same object as long as they are the same."""
     call = call.unguarded
-    view, candidates = call.context.view, call.state.cache(Arrays).setdefault("changed", Cache(_DECIDING))
-    memories, summaries = view.nodes_with_label("Memory"), view.nodes_with_label("Summary")
-    table = candidates.table(view, memories, summaries)
-    if (slots := table.get("slots")) is None:
-        slots = slots_of(memories - summaries)
-        slots = table["slots"] = slots.compress(candidates.get(view, slots, partial(_may_have_changed, view)))
-    if not len(slots):
+    view = call.context.view
+    documents = Documents(view)
+    if isinstance(view, Recorder):
+        note_reads(view, ("status", FORMER, ERRATA, "valid_to"), slots_of(view.nodes_with_label("Memory")))
+    if not (memories := documents.having("has_changed")) or not (
+        memories := memories - view.nodes_with_label("Summary")
+    ):
         return ()
-    stamp, known = stamp_of(view, _READ, slots), call.state.cache(_Known)
-    state = stamp, slots.tobytes(), may_lapse(view) and would_lapse(call, slots).tobytes()
-    last_state, last = known.last
-    if stamp is not None and state == last_state:
-        return last
-    columns = [view.property(Element.NODE, slots, key).values() for key in _READ]
+    slots, known = slots_of(memories), call.state.cache(_Known)
+    if isinstance(view, Recorder):
+        note_reads(view, OF_CHANGES, slots)
+    last, lapsed = known.last, may_lapse(view) and would_lapse(call, slots).tobytes()
+    if last.memories == memories and last.lapsed == lapsed and documents.are_as_at(last.stamp, memories):
+        known.last = last._replace(stamp=documents.stamp)  # the index remembers only recent commits
+        return last.changes
+    columns = [view.property(Element.NODE, slots, key).values() for key in OF_CHANGES]
     found: list[Change] = []
     for slot, *values in zip(slots.tolist(), *columns, strict=True):
-        if change := _change(slot, dict(zip(_READ, values, strict=True)), call.context.now_ns):
+        if change := _change(slot, dict(zip(OF_CHANGES, values, strict=True)), call.context.now_ns):
             found.append(change)
-    result = last if tuple(found) == last else tuple(found)
-    if stamp is not None:
-        known.last = state, result
+    result = last.changes if tuple(found) == last.changes else tuple(found)
+    if documents.stamp is not None:
+        known.last = _Listed(documents.stamp, memories, lapsed, result)
     return result
 
 
 def may_need_corrections(call: Call) -> bool:
     """Return whether any text may need a correction. Errata may also be about a memory that is not in this store."""
     return bool(changes(call)) or ERRATA in call.unguarded.context.view.property_keys()
-
-
-def _may_have_changed(view: GraphView, slots: IntArray) -> BoolArray:
-    statuses = view.property(Element.NODE, slots, "status").values()
-    found = np.fromiter(map(("ended", *FORGOTTEN).__contains__, statuses), np.bool_, len(slots))
-    return found | have(view, slots, FORMER) | have(view, slots, ERRATA) | have(view, slots, "valid_to")
 
 
 def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:

@@ -82,7 +82,10 @@ def known_share(call: Call, corpus: Corpus, searched: Searched | None) -> float:
 
 
 def _known_share(call: Call, corpus: Corpus, searched: Searched | None) -> float:
-    rows = corpus.index.rows(searched and searched.mask)[:PASSAGES_MAX]
+    if searched is None and corpus.index.visible is None:
+        rows = np.arange(min(corpus.index.size, PASSAGES_MAX))
+    else:
+        rows = corpus.index.rows(searched and searched.mask)[:PASSAGES_MAX]
     key, version = ("words", *corpus.names, searched and searched.name), corpus.version
     state = rows.tobytes(), version.slots.take(rows).tobytes(), version.lengths[0].take(rows).tobytes()
     cached = call.state.cache(_Measured).get(key)

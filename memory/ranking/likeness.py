@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import accumulate, pairwise
+from itertools import accumulate
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -60,42 +60,40 @@ def alike(
 def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]) -> Iterator[Candidates]:
     """For the distinct terms of each of a few texts, yield up to its count of candidates."""
     index, version = corpus.index, corpus.version
-    terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
+    terms = [term for own in texts for term in own]
     bounds = index.bounds(tokens := index.tokens(terms))
     weights = corpus.rarity(documents := index.documents(terms, bounds))
-    frequencies = documents.tolist()
-    splits = [_split(range(start, stop), frequencies) for start, stop in pairwise(edges)]
-    rare = np.array([term for own, _ in splits for term in own], np.int64)
-    numbers, rows = index.containing(bounds.take(rare, axis=1))
-    # Each text has a cell for each row of the index.
-    firsts = np.arange(len(texts) + 1) * version.count
-    cells = rows + firsts[:-1].repeat([len(own) for own, _ in splits]).take(numbers)
-    cells, all_shared = _summed(cells, numbers, weights.take(rare), firsts.item(-1))
-    for text, (start, stop) in enumerate(pairwise(cells.searchsorted(firsts).tolist())):
+    frequencies, numbers, each = documents.tolist(), tokens.tolist(), bounds.transpose(1, 0, 2).tolist()
+    stop = 0
+    for own, count in zip(texts, counts, strict=True):
         check_cancelled()
-        own, shared = weights[edges[text] : edges[text + 1]], all_shared[start:stop]
-        rows = cells[start:stop] - text * version.count
-        if start == stop:
-            yield Candidates(rows, shared, shared, own, ())
+        start, stop = stop, stop + len(own)
+        rare, common = _split(range(start, stop), frequencies)
+        if not rare:
+            yield Candidates(np.zeros(0, np.int64), weights[:0], weights[:0], weights[start:stop], ())
             continue
+        found = index.rows_within([each[term] for term in rare])
+        rows, shared = _summed(found, [frequencies[term] for term in rare], weights.take(rare), version.count)
         # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
         # Being shorter than the text is no merit.
-        total = float(own.sum())
-        both = total + np.maximum(version.lengths[0].take(rows), len(own)) * (total / len(own))
-        best = (-shared / both).argpartition(min(counts[text], len(shared)) - 1)[: counts[text]]
-        common = ((tokens.item(term), weights.item(term)) for term in splits[text][1])
-        yield Candidates(rows.take(best), shared.take(best), both.take(best), own, common)
+        total = np.add.reduce(weights[start:stop]).item()
+        both = np.maximum(version.lengths[0].take(rows), len(own)).astype(np.float64)
+        both *= total / len(own)
+        both += total
+        best = (-shared / both).argpartition(min(count, len(shared)) - 1)[:count]
+        others = [(numbers[term], weights.item(term)) for term in common]
+        yield Candidates(rows.take(best), shared.take(best), both.take(best), weights[start:stop], others)
 
 
-def _summed(cells: IntArray, terms: IntArray, weights: FloatArray, size: int) -> tuple[IntArray, FloatArray]:
-    """Given pairs of a cell below ``size`` and a term, return the cells in order, and the weight of their terms."""
-    if size <= CELLS_A_POSTING * len(cells):
-        sums = np.bincount(cells, weights.take(terms)).astype(np.float64, copy=False)
+def _summed(rows: IntArray, counts: list[int], weights: FloatArray, size: int) -> tuple[IntArray, FloatArray]:
+    """Given so many rows below ``size`` for one term after the other, return each row and the weight of its terms."""
+    if size <= CELLS_A_POSTING * len(rows):
+        sums = np.bincount(rows, weights.repeat(counts))
         found = (sums > 0).nonzero()[0]
         return found, sums.take(found)
     bits = len(weights).bit_length()
     width = np.int32 if size << bits < 1 << 31 else np.int64  # narrow numbers sort twice as fast
-    pairs = (cells << bits | terms).astype(width, copy=False)
+    pairs = rows.astype(width) << bits | np.arange(len(counts), dtype=width).repeat(counts)
     pairs.sort()
     starts = run_starts(ordered := pairs >> bits)
     return ordered.take(starts).astype(np.int64), np.add.reduceat(weights.take(pairs & (1 << bits) - 1), starts)

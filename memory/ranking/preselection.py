@@ -8,9 +8,9 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import run_starts
+from memoradb.core.arrays import largest, run_starts
 from memoradb.core.columns import FloatArray, IntArray
-from memoradb.storage.text.scoring import Scorer, best_owners, highest
+from memoradb.storage.text.scoring import Scorer, best_owners
 
 from ..selecting.filters import Filter, passing
 
@@ -26,7 +26,7 @@ def preselected(
     k: int,
     filters: list[Filter],
     named: Iterable[IntArray],
-    bonus: Callable[[IntArray], FloatArray | float],
+    bonus: Callable[[IntArray], FloatArray | None],
     is_small: bool,
 ) -> tuple[IntArray, IntArray]:
     """Return the passages that lead by their words, and the allowed ones with the best estimates. Both ascend.
@@ -36,7 +36,7 @@ def preselected(
         k: the number of memories that the second result must cover, if as many match.
         filters: restrict the second result only.
         named: the passages that count even without a matching word.
-        bonus: returns what other components add to a ``text`` score between 0 and 1.
+        bonus: returns what other components add to a ``text`` score between 0 and 1, if there are any.
         is_small: whether to return all passages that match, which in a small corpus is quicker than choosing.
     """
     slots, budget = scorer.corpus.version.slots, POSTINGS_MIN + scorer.corpus.size // PASSAGES_A_POSTING
@@ -44,18 +44,26 @@ def preselected(
     while scorer.waiting and len(rows) < most:
         scorer.advance(budget)
         rows = scorer.rows()
+    found = rows
     leading = _best(rows, scorer.sums.take(rows), most)
     count, rows = max(most, 4 * k), passing(rows, filters)
-    while scorer.waiting and (len(rows) < count or _owners(slots, rows[:: len(rows) // count]) < k):
+    has_parts = scorer.corpus.has_parts
+    while scorer.waiting and (len(rows) < count or (has_parts and _owners(slots, rows[:: len(rows) // count]) < k)):
         scorer.advance(budget := 2 * budget)
         rows = passing(scorer.rows(), filters)
     for more in named:
         rows = union_of(rows, passing(more, filters))
     if len(rows) <= count:
         return leading, rows
-    estimates = scorer.sums.take(rows) / (scorer.sums.take(leading).max(initial=0.0) or 1.0) + bonus(rows)
+    added = bonus(rows)
+    if added is None and rows is found and count == most and not has_parts:
+        return leading, leading
+    estimates = scorer.sums.take(rows)
+    estimates /= (len(leading) and largest(scorer.sums.take(leading))) or 1.0
+    if added is not None:
+        estimates += added
     best = _best(rows, estimates, count)
-    if _owners(slots, best) < k:  # long texts have taken the places
+    if has_parts and _owners(slots, best) < k:  # long texts have taken the places
         best = union_of(best, rows.take(best_owners(slots, rows, estimates, count)))
     return leading, best
 
@@ -67,7 +75,11 @@ def _owners(slots: IntArray, rows: IntArray) -> int:
 
 def _best(rows: IntArray, scores: FloatArray, count: int) -> IntArray:
     """Return the best ``count`` rows in ascending order. Ties go to the newer ones."""
-    places = highest(scores, count)
-    if len(places) > count:
-        places = np.sort(places.take(scores.take(places).argsort(kind="stable")[-count:]))
-    return rows.take(places)
+    if len(rows) <= count:
+        return rows
+    partitioned = scores.copy()
+    partitioned.partition(-count)
+    is_best = scores >= (least := partitioned.item(-count))
+    if surplus := np.count_nonzero(is_best) - count:
+        is_best[(scores == least).nonzero()[0][:surplus]] = False
+    return rows.compress(is_best)

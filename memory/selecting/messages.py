@@ -193,7 +193,7 @@ class Messages:
 
 def places_at(call: Call, documents: Documents, slots: Sequence[int]) -> list[Place]:
     """Return the places of a few memories. That is quicker than ``Messages`` if the index has them."""
-    found = [stored and stored.place for stored in map(documents.stored, slots)]
+    found = [stored and stored.place for stored in map(documents.__getitem__, slots)]
     if None not in found:
         return cast("list[Place]", found)
     return Messages(call, documents.view, np.array(slots, np.int64)).places()

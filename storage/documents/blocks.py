@@ -9,10 +9,7 @@ a purge has nothing of its own to do here. Any block may be missing.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Mapping, Sequence
-from functools import cached_property
-from itertools import accumulate
 from typing import Final
 
 import numpy as np
@@ -25,6 +22,7 @@ from .values import Records
 HEAD: Final = "nodes/index-stored"
 BLOCK_BITS: Final = 12
 """A block covers 4,096 slots. That is 2 MB of short memories, as much as a checkpoint rewrites of a changed column."""
+_IN_BLOCK: Final = (1 << BLOCK_BITS) - 1
 
 
 class Block:
@@ -32,31 +30,34 @@ class Block:
 
     def __init__(self, section: Section) -> None:
         self.section = section
+        self._fields: tuple[memoryview, memoryview] | None = None
 
     def values(self, dtype: np.dtype[np.void]) -> tuple[IntArray, Records]:
         """Return the ascending slots and their doc values."""
         arrays = self.section.arrays
         return arrays["slots"].astype(np.int64), arrays["values"].view(dtype)
 
-    @cached_property
-    def _fields(self) -> tuple[memoryview, memoryview, memoryview]:
-        arrays = self.section.arrays
-        self.section.verify_padding()
-        return arrays["slots"].data, arrays["starts"].data, arrays["fields"].data
+    def fields(self, slot: int) -> memoryview:
+        """Return the stored fields of a node that has an entry here."""
+        starts, data = self._fields or self._load_fields()
+        place = slot & _IN_BLOCK
+        return data[starts[place] : starts[place + 1]]
 
-    def fields(self, slot: int) -> memoryview | None:
-        """Return the stored fields of a node, if it has an entry here."""
-        slots, starts, data = self._fields
-        place = bisect_left(slots, slot)
-        return data[starts[place] : starts[place + 1]] if place < len(slots) and slots[place] == slot else None
+    def _load_fields(self) -> tuple[memoryview, memoryview]:
+        self.section.verify_padding()
+        self._fields = self.section.arrays["starts"].data, self.section.arrays["fields"].data
+        return self._fields
 
 
 def section_of(number: int, slots: IntArray, records: Records, fields: Sequence[bytes | memoryview]) -> Section:
     """Return the section of a block with these entries."""
+    sizes = np.zeros((slots.item(-1) & _IN_BLOCK) + 2, np.int64)
+    sizes[(slots & _IN_BLOCK) + 1] = list(map(len, fields))
+    starts = sizes.cumsum()
     arrays = {
         "slots": slots.astype(np.int32),
         "values": records.view(np.uint8),
-        "starts": np.array([0, *accumulate(map(len, fields))], np.int64),
+        "starts": starts.astype(np.min_scalar_type(starts.item(-1))),
         "fields": np.frombuffer(b"".join(fields), np.uint8),
     }
     return Section(f"{HEAD}-{number}", arrays, {"rows": len(slots)})

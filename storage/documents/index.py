@@ -113,7 +113,7 @@ class DocumentIndex:
         if (found := self._fresh.get(slot)) is not None or (block := self._blocks.get(slot >> BLOCK_BITS)) is None:
             return found
         try:
-            return block.fields(slot)
+            return block.fields(slot) or None  # it may have been outdated just now
         except CorruptionError as error:
             self._lose(slot >> BLOCK_BITS, error)
             return None
@@ -212,7 +212,7 @@ class PinnedDocuments:
         yield from (block.section for number, block in self._blocks.items() if number not in self._dirty)
         for number, (slots, records) in self._entries.items():
             try:
-                fields = [self._fresh.get(slot) or self._blocks[number].fields(slot) or b"" for slot in slots.tolist()]
+                fields = [self._fresh.get(slot) or self._blocks[number].fields(slot) for slot in slots.tolist()]
             except CorruptionError as error:
                 self._index._lose(number, error)
             else:

@@ -11,6 +11,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray
 
+from ..graph.bitmaps import bitmap_of
 from ..index.slot_rows import SlotRows
 from ..merge_policy import ENTRIES
 
@@ -29,8 +30,8 @@ class Values:
         self.rows = SlotRows()
         self.records = records[:0]
         """Has room for more, and keeps the records that were removed."""
-        self.flags: set[str] = set()
-        """The boolean doc values that are or were true in some record."""
+        self.flagged = {name: BitMap() for name in records.dtype.names or () if records.dtype[name].kind == "b"}
+        """For each boolean doc value, the nodes of which it is true."""
         self._count = 0
         self.put(slots, records)
 
@@ -47,16 +48,17 @@ class Values:
             larger[:first] = self.records[:first]
             self.records = larger
         self.records[first:stop] = records
-        for name in records.dtype.names or ():
-            if records.dtype[name].kind == "b" and name not in self.flags and np.count_nonzero(records[name]):
-                self.flags.add(name)
+        for name, nodes in self.flagged.items():
+            if np.count_nonzero(records[name]):
+                nodes.update(bitmap_of(slots.compress(records[name])))
         self._count = stop
         self.rows.put(slots, np.arange(first, stop))
-        self.slots.update(slots.tolist())
+        self.slots |= bitmap_of(slots)
 
     def without(self, removed: BitMap) -> Values:
         """Remove the records of some nodes that have one. Return a new table if this one has become wasteful."""
-        self.slots -= removed
+        for nodes in (self.slots, *self.flagged.values()):
+            nodes.difference_update(removed)
         self.rows.remove_all(slots_of(removed))
         if not ENTRIES.is_wasteful(len(self.slots), self._count - len(self.slots) - ROWS_MIN):
             return self

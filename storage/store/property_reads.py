@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from weakref import ref
 
 import numpy as np
@@ -25,10 +25,16 @@ class PropertyReads(Pinned):
     """The part of a snapshot that reads property columns."""
 
     def property_keys(self) -> Sequence[str]:
-        return Names(
-            lambda: (*self.keys_of(Element.NODE), *self.keys_of(Element.RELATIONSHIP)),
-            lambda key: self._has_key(Element.NODE, key) or self._has_key(Element.RELATIONSHIP, key),
-        )
+        return Names(self._all_keys, self._has_any_key)
+
+    def _all_keys(self) -> Iterable[str]:
+        return *self.keys_of(Element.NODE), *self.keys_of(Element.RELATIONSHIP)
+
+    def _has_any_key(self, key: str) -> bool:
+        of_nodes, of_relationships = self.store.columns.values()
+        if key not in of_nodes and key not in of_relationships:  # most keys that the memory layer asks for
+            return False
+        return self._has_key(Element.NODE, key) or self._has_key(Element.RELATIONSHIP, key)
 
     def _has_key(self, element: Element, key: str) -> bool:
         columns = self.store.columns[element]

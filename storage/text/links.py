@@ -48,6 +48,8 @@ class Links(Struct, frozen=True):
     deleted: BitMap
     nodes_top: int
     """No relationship that the links reflect has a node from this slot on."""
+    may_link: bool
+    """False if no row has a neighbour."""
 
     def precedes(self, version: Version, graph: Graph) -> bool:
         """Return whether the links are of this state or an earlier one."""
@@ -66,7 +68,7 @@ class Neighbourhood:
     def are_alone(self, rows: Numbers) -> bool:
         """Return whether none of some rows has a neighbour."""
         links = self.links
-        if links is None or not len(rows):
+        if links is None or not links.may_link or not len(rows):
             return True
         if links.after.item(rows.item(0)) >= 0:  # this settles it for nearly all messages
             return False
@@ -98,9 +100,11 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
         nodes = distinct(version.slots.compress(version.alive()).astype(np.int64))
     else:
         first, deaths, top = known.extent
-        changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
+        changed = np.arange(top, graph.top)
+        if len(known.deleted) < len(graph.deleted):
+            changed = np.concatenate((changed, slots_of(graph.deleted - known.deleted)))
         if (first, deaths) == extent[:2] and type not in view.relationship_type(changed):
-            return Links(known.before, known.after, known.last, extent, graph.deleted, view.nodes_top)
+            return Links(known.before, known.after, known.last, extent, graph.deleted, view.nodes_top, known.may_link)
         before, after = _longer(known.before, version.count), _longer(known.after, version.count)
         last, dead = _last_rows(version, view.nodes_top, known), version.dead[deaths:]
         born, ended = version.slots[first:], version.slots.take(dead)
@@ -112,8 +116,8 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
             nodes = distinct(np.concatenate((nodes, view.far_ends(nodes, (type,), Direction.BOTH))))
             nodes = nodes.compress(last.take(nodes) >= 0)
     parts, partitions = version.columns["part"], version.columns["partition"]
-    inner = np.flatnonzero(parts[first:]) + first
-    before[inner], after[inner - 1] = inner - 1, inner
+    if len(inner := parts[first:].nonzero()[0] + first):
+        before[inner], after[inner - 1] = inner - 1, inner
     for start in range(0, len(nodes), LINKED_NODES):
         check_cancelled()
         some = nodes[start : start + LINKED_NODES]
@@ -122,7 +126,8 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
         others[partitions.take(others) != partitions.take(own)] = -1
         before[own - parts.take(own)] = others[0]
         after[own] = np.maximum(others[1] - parts.take(others[1]), -1)
-    return Links(before, after, last, extent, graph.deleted, view.nodes_top)
+    may_link = len(inner) > 0 or type in view.relationship_types() or (known is not None and known.may_link)
+    return Links(before, after, last, extent, graph.deleted, view.nodes_top, may_link)
 
 
 def _last_rows(version: Version, nodes_top: int, known: Links | None) -> Numbers | SparseLastRows:
@@ -133,9 +138,10 @@ def _last_rows(version: Version, nodes_top: int, known: Links | None) -> Numbers
         return version.last_rows(nodes_top + 1)
     first, deaths, _ = known.extent
     last, dead = _longer(known.last, nodes_top), version.dead[deaths:]
-    ended = version.slots.take(dead)
     last[version.slots[first:]] = np.arange(first, version.count)
-    last[ended.compress(last.take(ended) == dead)] = -1
+    if len(dead):
+        ended = version.slots.take(dead)
+        last[ended.compress(last.take(ended) == dead)] = -1
     return last
 
 
@@ -159,8 +165,8 @@ def _extend_chains(
 
     This needs no adjacency. Return False at any other relationship; the caller then links all their nodes anew.
     """
-    if len(added) > EXTENDED_MAX:
-        return False
+    if not 0 < len(added) <= EXTENDED_MAX:
+        return not len(added)
     (before, after), parts, partitions = links, version.columns["part"], version.columns["partition"]
     for name, source, target in zip(view.relationship_type(added), *view.endpoints(added), strict=True):
         if name == type:
@@ -183,4 +189,6 @@ def _partners(view: GraphView, nodes: IntArray, type: str, direction: Direction)
 
 
 def _longer(array: Numbers, count: int) -> Numbers:
-    return np.concatenate((array, np.full(max(0, count + 1 - len(array)), -1, np.int32)))
+    longer = np.empty(max(len(array), count + 1), np.int32)
+    longer[: len(array)], longer[len(array) :] = array, -1
+    return longer

@@ -43,6 +43,8 @@ class Cached(Struct):
     links: tuple[Links, ...] = ()
     """The links of the newest state that was read, and possibly of an older one."""
     ceilings: Ceilings | None = None
+    searched: list[tuple[int, ...] | None] = []
+    """The groups of the corpus that was last ranked, if any was since ``TextReader.prepare``."""
 
     @property
     def memory_bytes(self) -> int:
@@ -66,6 +68,7 @@ class TextReader:
 
     _hidden: BitMap | None = None
     _lineage: object = None
+    _links: Links | None = None
 
     def __init__(self, settings: Settings, cached: Cached, position: int, graph: Graph | None) -> None:
         self.settings, self._cached, self._graph = settings, cached, graph
@@ -112,8 +115,10 @@ class TextReader:
         graph, type, cached = self._graph, self.settings.relationship, self._cached.links
         if graph is None or type is None:
             return None
+        if self._links is not None:
+            return self._links
         known = next((links for links in cached if links.precedes(self.version, graph)), None)
-        found = linked(self.version, graph, type, known)
+        found = self._links = linked(self.version, graph, type, known)
         if found is not known:
             self._cached.links = (cached[0], found) if cached and known is not cached[0] else (found, *cached[:1])
         return found
@@ -121,7 +126,16 @@ class TextReader:
     def scorer(self, corpus: Corpus, terms: Iterable[Postings]) -> Scorer:
         """Return a scorer that gives rows the index's shares of their neighbours."""
         links, settings = self.links(), self.settings
+        if self._lineage is None:
+            self._cached.searched = [corpus.groups]
         return Scorer(corpus, terms, ALONE if links is None else Neighbourhood(links, settings.before, settings.after))
+
+    def prepare(self) -> None:
+        """If searches come between the commits, do now what the next one would, as Lucene warms a new reader."""
+        searched, self._cached.searched = self._cached.searched, []
+        for groups in searched:
+            self.corpus(groups).prepare()
+            self.links()
 
     def _ceilings(self, near: Neighbourhood) -> tuple[Ceilings, IntArray]:
         """Return ceilings of this state or a slightly older one, and the rows that have changed since."""

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
-from itertools import accumulate, pairwise
 from math import ceil
 from typing import Final
 
@@ -28,8 +27,6 @@ from .segment import Numbers
 
 SUMMED_POSTINGS: Final = 8_000
 """Up to this many postings, counted once per share, summing them all is faster than bounding scores."""
-KEPT_POSTINGS: Final = 1 << 14
-"""A limit on the summed postings, counted likewise, that a scorer keeps in memory."""
 LOOK_UP_COST: Final = 4
 """The time to look up a term in a row, relative to that of summing a posting."""
 STEP_POSTINGS: Final = 1 << 18
@@ -45,13 +42,11 @@ class Scorer:
 
     def __init__(self, corpus: Corpus, terms: Iterable[Postings], near: Neighbourhood) -> None:
         self.corpus, self._near = corpus, near
-        self.terms = sorted((t for t in terms if t.documents and t.weight), key=lambda t: (-t.weight, t.name))
+        self.terms = sorted([t for t in terms if t.documents and t.weight], key=lambda t: (-t.weight, t.name))
+        self.are_alone = near.are_alone
         self.waiting = self.terms
         """The terms that are not in ``sums`` yet."""
         self.shares = near.shares
-        self._received = 0
-        self._added: list[tuple[Sequence[Postings], Numbers]] = []
-        """The terms of each step of ``advance``, and the rows that got a share of each of their postings."""
 
     @cached_property
     def sums(self) -> FloatArray:
@@ -62,35 +57,32 @@ class Scorer:
         """Return ``Neighbourhood.around`` within the corpus."""
         return self._near.around(rows, self.corpus.visible, receiving)
 
-    def narrowed(self, rows: Numbers) -> Scorer:
-        """Return a scorer that looks up the same scores in these rows, and is faster if they have no neighbours."""
-        return Scorer(self.corpus, self.terms, ALONE) if self._near.are_alone(rows) else self
-
     def advance(self, budget: int) -> None:
         """Add the next term, and further ones within ``budget`` postings."""
-        if taken := next(_steps(self.waiting, min(budget, STEP_POSTINGS)), None):
-            self.waiting = self.waiting[len(taken) :]
-            receivers = self._add(taken, self.sums)
-            self._received += receivers.size
-            if self.knows_nearness:
-                self._added.append((taken, receivers))
+        count = _step_size(self.waiting, min(budget, STEP_POSTINGS))
+        taken, self.waiting = self.waiting[:count], self.waiting[count:]
+        self._add(taken, self.sums)
 
-    @property
-    def knows_nearness(self) -> bool:
-        """Whether so few postings were summed that they were kept for ``nearness``."""
-        return self._received <= KEPT_POSTINGS
+    def exact(self, rows: IntArray, around: Numbers, shares: FloatArray | None = None) -> tuple[FloatArray, FloatArray]:
+        """Return the whole score of some rows, and for each of the ``terms`` the highest share by which they have it.
 
-    def nearness(self, rows: IntArray) -> dict[str, FloatArray]:
-        """Return for each term in ``sums`` the highest share by which each of some distinct rows has it."""
-        places, found = np.zeros(len(self.sums), np.int32), dict[str, FloatArray]()
-        places[rows] = np.arange(1, len(rows) + 1)  # all other rows go to the spare place 0
-        for terms, receivers in checked(self._added):
-            table = np.zeros((len(terms), len(rows) + 1))
-            starts = np.arange(0, table.size, len(rows) + 1).repeat([term.documents for term in terms])
-            shares = self.shares[: len(receivers)].repeat(len(starts))
-            np.maximum.at(table.ravel(), (places.take(receivers) + starts).ravel(), shares)
-            found.update(zip([term.name for term in terms], table[:, 1:], strict=True))
-        return found
+        ``around`` is what that method gives for the rows, or only its first line if they have no neighbours. With other
+        ``shares`` than the index's, of the same shape, the sums are of no use.
+        """
+        summed = len(self.terms) - len(self.waiting) if shares is None else 0
+        totals = self.sums.take(rows) if summed else np.zeros(len(rows))
+        shares = self.shares[: len(around)] if shares is None else shares
+        held, step = list[FloatArray](), 1 + LOOKED_UP_CELLS // (1 + around.size)
+        for first in range(0, len(self.terms), step):
+            check_cancelled()
+            some = self.terms[first : first + step]
+            values = self.corpus.values_at(some, around)
+            held.append(_highest_share(values.astype(np.bool_).astype(np.float64), shares))
+            if rest := some[max(0, summed - first) :]:
+                scores = self.corpus.impacts(around, values[-len(rest) :])
+                scores *= np.array([[[term.weight]] for term in rest])
+                totals += np.add.reduce(_highest_share(scores, shares))
+        return totals, held[0] if len(held) == 1 else np.concatenate([np.zeros((0, len(rows))), *held])
 
     def rows(self, least: float = 0.0, allowed: BoolArray | None = None) -> IntArray:
         """Return the rows whose sum is above ``least``, of the elements that a mask by slot allows."""
@@ -107,39 +99,31 @@ class Scorer:
         if corpus.visible is not None:
             seen = corpus.visible.take(rows)
             rows, values = rows.compress(seen), values.compress(seen)
-        return rows, corpus.impacts(rows, values) * weights
+        scores = corpus.impacts(rows, values)
+        scores *= weights
+        return rows, scores
 
-    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> Numbers:
-        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units.
-
-        Return the rows that got a share of each posting, in shape (shares, postings).
-        """
-        (rows, scores), sizes = self._scored_postings(terms), [term.documents for term in terms]
+    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> None:
+        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units."""
+        rows, scores = self._scored_postings(terms)
         check_cancelled()
-        shares = self.shares[:1] if self._near.are_alone(rows) else self.shares
-        shared = scores * shares if unit is None else (scores / unit * shares).astype(sums.dtype) + 1
-        if len(shared) == 1:
-            np.add.at(sums, rows, shared[0])
-            return rows[None]
-        receivers = self.around(rows, receiving=True)
-        cells, gains, width = receivers.T.ravel(), shared.T.ravel(), len(shares)
-        for start, stop in pairwise(accumulate([width * size for size in sizes], initial=0)):
-            check_cancelled()
-            np.maximum.at(sums, some := cells[start:stop], sums.take(some) + gains[start:stop])
-        return receivers
-
-    def look_up(self, terms: Sequence[Postings], around: Numbers) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
-        """Yield some terms at a time, with their scores in a result of ``around``: shape (terms, shares, rows)."""
-        needed = around.ravel()
-        for some in slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size)):
-            scores = self.corpus.impacts(needed, self.corpus.values_at(some, needed))
-            scores *= np.array([[term.weight] for term in some])
-            yield some, scores.reshape(len(some), *around.shape)
+        if self.are_alone(rows):
+            np.add.at(sums, rows, scores if unit is None else (scores / unit).astype(sums.dtype) + 1)
+            return
+        shared = scores * self.shares if unit is None else (scores / unit * self.shares).astype(sums.dtype) + 1
+        receivers, start = self.around(rows, receiving=True), 0
+        for term in checked(terms):
+            own = slice(start, start := start + term.documents)
+            cells = receivers[:, own].ravel()
+            np.maximum.at(sums, cells, sums.take(cells) + shared[:, own].ravel())
 
     def parts(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Postings, FloatArray]]:
         """Yield each term with what it adds to the score of each row."""
-        for some, scores in self.look_up(terms, self.around(rows)) if terms else ():
-            yield from zip(some, (scores * self.shares).max(axis=1), strict=True)
+        around = self.around(rows)
+        for some in slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size)):
+            scores = self.corpus.impacts(around, self.corpus.values_at(some, around))
+            scores *= np.array([[[term.weight]] for term in some])
+            yield from zip(some, _highest_share(scores, self.shares), strict=True)
 
     def best(
         self, k: int, allowed: BoolArray | None, ceilings: Callable[[Neighbourhood], tuple[Ceilings, IntArray]]
@@ -206,25 +190,28 @@ class Scorer:
         steps = max(900, 24 * len(self.terms))  # the bounds of an ordinary query fit 16 bits
         step = max(sum(term.weight for term in self.terms) / steps, 1e-300)
         bounds = np.zeros(count + 1, np.min_scalar_type(LEVELS * (steps + steps // 8)))
-        for rare in _steps((term for term in self.terms if COMMON * term.documents <= count), STEP_POSTINGS):
-            self._add(rare, bounds, step / LEVELS)
+        rare = [term for term in self.terms if COMMON * term.documents <= count]
+        while size := _step_size(rare, STEP_POSTINGS):
+            self._add(rare[:size], bounds, step / LEVELS)
+            del rare[:size]
         for term in checked([term for term in self.terms if COMMON * term.documents > count]):
             levels, weight = ceilings.levels(corpus, term)
             bounds[: len(levels)] += np.multiply(levels, ceil(weight / step) or 1, dtype=bounds.dtype)
         return bounds[:-1], step / LEVELS
 
 
-def _steps(terms: Iterable[Postings], budget: int) -> Iterator[list[Postings]]:
-    """Yield lists of consecutive terms: one term, or several with at most ``budget`` postings."""
-    taken, size = list[Postings](), 0
-    for term in terms:
-        if taken and size + term.documents > budget:
-            yield taken
-            taken, size = [], 0
-        taken.append(term)
-        size += term.documents
-    if taken:
-        yield taken
+def _highest_share(scores: FloatArray, shares: FloatArray) -> FloatArray:
+    """Given scores in shape (terms, shares, rows), return the highest share of each term in each row."""
+    return scores[:, 0] if len(shares) == 1 else np.maximum.reduce(scores * shares, axis=1)
+
+
+def _step_size(terms: Sequence[Postings], budget: int) -> int:
+    """Return how many of some terms are summed together: the first, and the next ones within ``budget`` postings."""
+    for count, term in enumerate(terms):
+        budget -= term.documents
+        if count and budget < 0:
+            return count
+    return len(terms)
 
 
 def _reached_by(values: Numbers, count: int) -> int:
