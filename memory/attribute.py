@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Self, overload
 from weakref import ref
 
+from memoradb.core.lazy_modules import LazyModule
+
 if TYPE_CHECKING:
+    from . import memory as methods
     from .memory import Memory
+else:
+    methods = LazyModule(f"{__package__}.memory")  # most programs that open a database do not use the memory layer
 
 
 class _MemoryAttribute:
@@ -24,9 +30,7 @@ class _MemoryAttribute:
         # A ``Memory`` refers to its owner. A strong reference back would keep a dropped one open until a collection.
         memory = instance._memory and instance._memory()
         if memory is None:
-            from .memory import Memory  # most programs that open a database do not use the memory layer
-
-            memory = Memory(instance.execute)
+            memory = methods.Memory(instance._execute_operation)
             instance._memory = ref(memory)
         return memory
 
@@ -40,3 +44,7 @@ class HasMemory:
     def execute(self, *args: Any, **kwargs: Any) -> Any:
         """Run one statement."""
         raise NotImplementedError
+
+    def _execute_operation(self, query: str, parameters: Mapping[str, Any]) -> Any:
+        """Run the statement of an operation. Its result may be typed already; see ``Options.is_direct``."""
+        return self.execute(query, parameters)

@@ -37,9 +37,14 @@ class Call:
     def __init__(self, context: Context, state: State, *, is_repeat: bool = False) -> None:
         self._is_repeat = is_repeat
         self.context = context
-        self.state = state.seen_by(context.caller.spaces)
-        self.person = context.caller.person
+        caller = context.caller
+        self.state = state.seen_by(caller.spaces)
+        self.person = caller.person
         """The person for whom it reads and writes; None for the store's owner."""
+        self.is_by_model = caller.is_model
+        """Whether a model made the call."""
+        self.client = self._origin.principal or PROGRAM.get()
+        """The name of the calling client, if known."""
         self._unguarded: Call | None = None
         self.constants: dict[str, Value] = {}
         self.withdrawals: list[Withdrawal] = []
@@ -64,13 +69,12 @@ class Call:
     @property
     def guarded(self) -> Call:
         """This call on the view from which its caller may be given texts. See ``model.visibility``."""
-        return self._behind_guard or self
+        return (self.is_by_model and self._behind_guard) or self
 
     @cached_property
     def _behind_guard(self) -> Call | None:
-        caller = self.context.caller
-        spaces = caller.spaces or Spaces()
-        if not caller.is_model or spaces.hides_withheld or not has_denied(self.state.engine.storage.store.snapshot()):
+        spaces = self.context.caller.spaces or Spaces()
+        if spaces.hides_withheld or not has_denied(self.state.engine.storage.store.snapshot()):
             return None
         context = self.context.guarded(replace(spaces, hides_withheld=True))
         call = Call(context, self.state, is_repeat=self._is_repeat)
@@ -193,16 +197,6 @@ class Call:
     @property
     def _origin(self) -> Origin:
         return (self.context.options and self.context.options.origin) or _UNKNOWN
-
-    @cached_property
-    def client(self) -> str | None:
-        """The name of the calling client, if known."""
-        return self._origin.principal or PROGRAM.get()
-
-    @property
-    def is_by_model(self) -> bool:
-        """Whether a model made the call."""
-        return self.context.caller.is_model
 
     @property
     def is_by_window(self) -> bool:

@@ -117,11 +117,11 @@ def read(kind: Any, value: Any) -> Any:
     Raises:
         ArgumentError, TypeMismatch: the value is invalid. The caller prefixes the message with the input's name.
     """
-    return _reader(kind)(value)
+    return reader_of(kind)(value)
 
 
 @cache
-def _reader(kind: Any) -> Callable[[Any], Any]:
+def reader_of(kind: Any) -> Callable[[Any], Any]:
     """Build the converter for a type. Cached, so each type is inspected once."""
     forms = get_args(get_args(kind)[0] if get_origin(kind) is typing.Annotated else kind)
     kind, nullable = plain(kind)
@@ -162,7 +162,7 @@ def _mismatch(kind: Any, value: Any) -> TypeMismatch:
 
 
 def _list_reader(kind: Any) -> Callable[[Any], Any]:
-    read_item, is_record = _reader(kind), record_of(kind) is not None
+    read_item, is_record = reader_of(kind), record_of(kind) is not None
     is_text = isinstance(kind, type) and issubclass(kind, str)
 
     def read_items(value: Any) -> list[Any]:
@@ -185,7 +185,7 @@ def _list_reader(kind: Any) -> Callable[[Any], Any]:
 
 def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
     """Build the converter for a record. Null in a non-nullable field counts as omitted."""
-    reader_of = cache(lambda name: _reader(record.fields[name]))  # hashing an annotated type is slow
+    reader_by_name = cache(lambda name: reader_of(record.fields[name]))  # hashing an annotated type is slow
 
     def read_fields(given: Any) -> Any:
         if not isinstance(given, Mapping):
@@ -198,7 +198,7 @@ def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
             if value is None and name not in record.nullable:
                 continue
             try:
-                found[name] = reader_of(name)(value)
+                found[name] = reader_by_name(name)(value)
             except MemQLError as error:
                 error.message = f"`{name}`: {error.message}"
                 raise

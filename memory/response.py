@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Final, NamedTuple, Protocol
 
 from msgspec import Struct
@@ -23,6 +23,11 @@ class Given(Struct, frozen=True):
     """Why each memory was given, by its id."""
     size_bytes: int = 0
     """The length of the result, if it is not the sum of those texts."""
+
+    @property
+    def characters(self) -> int:
+        """The total length of the texts."""
+        return sum([len(text) for _, text in self.texts if text])
 
     @classmethod
     def of(cls, memories: Sequence[_Memory]) -> Given:
@@ -57,9 +62,9 @@ class Response[R](Struct, frozen=True):
     shortfall: Shortfall | None = None
     """None if the results beyond the limit were not counted."""
 
-    def with_quotes(self, quotes: Iterable[tuple[str, str]]) -> Response[R]:
+    def with_quotes(self, quotes: Sequence[tuple[str, str]]) -> Response[R]:
         """Also record the ids and texts that were attached to the given memories, such as their corrections."""
-        if self.given is None or not self.given.texts:
+        if not quotes or self.given is None or not self.given.texts:
             return self
         texts = list(self.given.texts)
         ids = {id for id, _ in texts}

@@ -1,4 +1,4 @@
-"""Turn the results of an operation into the columns of its procedure, converting and measuring each value once."""
+"""Turn the results of an operation into the columns or rows of its procedure, and measure them."""
 
 from __future__ import annotations
 
@@ -12,10 +12,12 @@ from msgspec import Struct
 from msgspec.structs import astuple
 
 from memoradb.core.columns import Column, FinishedColumn, ListColumn
-from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
+from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES, column_bytes
 from memoradb.core.pieces import paced
 from memoradb.core.temporal import DateTime
 from memoradb.memql.exec.runtime.calls import Table
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.exec.runtime.materialise import Meter, materialise
 
 from .fields import to_value
 
@@ -28,6 +30,13 @@ def table_of(results: Sequence[Struct]) -> Table:
     """Return a table with a column for each field of some results of one type."""
     by_field = dict(zip(results[0].__struct_fields__, zip(*map(astuple, results), strict=True), strict=True))
     return Table(len(results), partial(_column, by_field))
+
+
+def rows_of(results: Sequence[Struct], context: Context) -> list[Any]:
+    """Return a deep copy of each result as a map, and charge it to the statement."""
+    rows = ListColumn(list(map(to_value, paced(results))))
+    context.hold(column_bytes(rows))
+    return materialise(rows, context.view, Meter(context.hold))
 
 
 def _column(by_field: dict[str, tuple[Any, ...]], field: str) -> Column:

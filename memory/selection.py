@@ -110,7 +110,7 @@ def read_conditions(
     conditions: list[Condition] = []
     for name, make_condition in meanings_in(declared).items():
         value = given.get(name)
-        if value not in (None, [], {}):
+        if value is not None and value not in ([], {}):
             conditions.append(make_condition(value).resolve(call, spaces))
     return tuple(conditions)
 

@@ -26,6 +26,7 @@ from .syntax.ast import StatementMode
 from .syntax.fingerprint import in_text
 
 if TYPE_CHECKING:
+    from .procedures.registry import Procedure
     from .session import QueryEngine
 
 
@@ -71,6 +72,22 @@ def result_of(
         _describe(engine, summary, physical, profile, view)
     result = StatementResult(logical.columns, [], count, summary, pieces)
     result.is_small = context.rows_passed < feedback.ROWS_MIN
+    return result
+
+
+def direct_result(text: str, procedure: Procedure, context: Context) -> StatementResult:
+    """Call a procedure with the statement's parameters. The result has what it returned, and no rows."""
+    context.check()
+    try:
+        typed = procedure.call_directly(list(context.parameters.values()), context)
+    except RecursionError:
+        raise too_complex() from None
+    context.check()
+    summary = Summary(text, "r", Counters())
+    if context.notifications:
+        summary.notifications = [remark.notification() for remark in context.notifications.values()]
+    result = StatementResult((), [], 0, summary)
+    result.typed = typed
     return result
 
 

@@ -47,6 +47,8 @@ class Options(Struct):
         check_write: gets the result of a write before that takes effect, and its changes if they are about to be
             committed. If it raises, the write is taken back.
         keeps_view: the result keeps the view that the statement has read, so that the caller can read more of it.
+        is_direct: the caller prefers a procedure's typed result to rows. It gets one if the statement is an auto-commit
+            ``CALL`` that only passes its parameters on, and the procedure runs in this process and offers that.
         is_interrupted: returns whether the statement should stop. Unlike ``cancellation``, it costs nothing if the
             statement is too brief to be stopped, and a client passes it on to its server.
     """
@@ -72,6 +74,7 @@ class Options(Struct):
     keeps_view: bool = False
     is_interrupted: Callable[[], bool] = bool
     has_own_spaces: bool = False
+    is_direct: bool = False
 
     def also_interrupted_if(self, condition: Callable[[], bool]) -> Options:
         """Return these options with a further reason to stop."""

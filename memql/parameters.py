@@ -60,6 +60,8 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
             or value is None
         ):
             plain[name] = value
+        elif kind is dict and not value:  # the options of most procedure calls
+            plain[name] = {}
         else:
             plain[name] = normalise(value, f"${name}")
     return plain

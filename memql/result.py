@@ -62,7 +62,7 @@ class RowSink(Protocol):
 class StatementResult:
     """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
-    __slots__ = ("_pieces", "_values", "columns", "is_small", "plan", "row_count", "summary", "view")
+    __slots__ = ("_pieces", "_values", "columns", "is_small", "plan", "row_count", "summary", "typed", "view")
 
     def __init__(
         self,
@@ -80,6 +80,8 @@ class StatementResult:
         """The plan, if the statement ran in this process and on the present graph."""
         self.view: GraphView | None = None
         """What it has read, if it ran in this process with ``Options.keeps_view``."""
+        self.typed: object = None
+        """What a procedure has returned in place of rows, with ``Options.is_direct``."""
         self.is_small = False
         """Whether the operators produced too few rows for plan feedback, however long they took."""
         self._pieces = pieces

@@ -9,6 +9,8 @@
    ``attempts`` supplies the transaction, and repeats a run that meets other writers.
 4. **Finish**: complete the summary, and let the optimizer learn from a slow run.
 
+A *direct* call (``Options.is_direct``) needs no plan: its step 3 calls the procedure, and keeps what that returns.
+
 The engine is thread-safe and holds no client state: callers own their transactions and pass them in.
 """
 
@@ -308,7 +310,7 @@ class QueryEngine:
             if parameters:
                 execution.given = parameters if options.is_subquery else normalise_parameters(parameters)
 
-            # Each way chooses a view, prepares a plan for it, and ends in ``run``.
+            # Each way chooses a view. All but a direct call prepare a plan for it, and end in ``run``.
             if is_past:
                 if caller is None and transaction is None:  # an erasure also changes the past
                     self._catch_up(CatchUp.ALWAYS, execution)
@@ -317,6 +319,8 @@ class QueryEngine:
                 result = nested.run(self, execution, caller, plans)
             elif transaction is not None:
                 result = self._in_transaction(execution, transaction)
+            elif options.is_direct and (procedure := self._directly_called(execution)):
+                result = self._call_directly(execution, procedure)
             else:
                 result = self._auto_commit(execution)
             if execution.statement is not None:
@@ -403,6 +407,25 @@ class QueryEngine:
         if mappings.BLOCK_FILES and self._only_awaits_purge(prepared):
             snapshot = self.storage.store.without_graph().snapshot().guarded(spaces)
         return attempts.auto_commit(self, execution, prepared, snapshot)
+
+    def _directly_called(self, execution: Execution) -> Procedure | None:
+        if self.run_read is not None:  # only a plan can move to another process
+            return None
+        return self.procedures.directly_called(execution.text, execution.given)
+
+    def _call_directly(self, execution: Execution, procedure: Procedure) -> StatementResult:
+        """Call a reading procedure on the latest snapshot, as the only operator of its plan would."""
+        self._catch_up(procedure.catch_up, execution)
+        if execution.statement is None:
+            self._register(execution, None)
+        execution.compiled_ns = execution.started_ns
+        options = execution.options
+        context = self.context(self.storage.snapshot(options.caller.spaces), execution.given, options)
+        context.unchanging = True
+        try:
+            return accounted(context, driver.direct_result, execution.text, procedure, context)
+        finally:
+            context.close()
 
     def _catch_up_of(self, prepared: Prepared) -> CatchUp:
         called = map(self.procedures.lookup, prepared.plan.logical.procedures)

@@ -24,7 +24,7 @@ from memoradb.database import Database, Transaction
 from memoradb.memory.embed import hashed
 from memoradb.memory.embed.questions import Questions
 from memoradb.memory.embed.scale import cosines_of
-from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.memory import OPERATIONS, Memory
 from memoradb.result import Result
 from memoradb.storage.history import memory_records
 from tests.docs.doc_runner import steady_database
@@ -242,7 +242,20 @@ def test_editing_arguments_and_answers_changes_neither_the_state_nor_a_later_ans
         assert found == expected
 
 
+def with_types(value):
+    """Return a value with the class of each part, since ``1 == 1.0``."""
+    match value:
+        case Struct():
+            return type(value), with_types(structs.asdict(value))
+        case dict():
+            return {name: with_types(item) for name, item in value.items()}
+        case list():
+            return list(map(with_types, value))
+    return type(value), value
+
+
 def test_no_memory_operation_shares_its_inputs_or_its_answer(memory_calls):
+    """A read is a direct call, so it is also compared with its statement."""
     assert {operation.name for operation, _ in memory_calls} == set(OPERATIONS)
     with steady_database() as db:
         ask_from_a_phone(db)
@@ -253,7 +266,9 @@ def test_no_memory_operation_shares_its_inputs_or_its_answer(memory_calls):
             edit((given, answer))
             assert db.storage.store.state_hash() == state, operation.name
             if not operation.writes:
-                assert method(**inputs) == expected, operation.name
+                direct = db._execute_operation(operation.statement, operation.statement_parameters(inputs))
+                assert direct._statement.typed == expected, operation.name
+                assert with_types(Memory(db.execute).run(operation, inputs)) == with_types(expected), operation.name
 
 
 def test_appending_to_a_returned_list_changes_no_node():

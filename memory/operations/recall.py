@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Unpack
+from typing import TYPE_CHECKING, Annotated, Unpack
 
 from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.lazy_modules import LazyModule
 
 from ..call import Call
 from ..graph.projects import Current, present_names
@@ -21,6 +22,12 @@ from ..search.similar import Similar, similar_to
 from ..selecting.request import ContextRequest, SearchRequest
 from ..selection import Selection, read_criteria
 
+if TYPE_CHECKING:
+    from ..search import opening, recalling
+else:  # these load NumPy, which code that only reads the declarations does not need
+    opening = LazyModule("memoradb.memory.search.opening")
+    recalling = LazyModule("memoradb.memory.search.recalling")
+
 _Question = Annotated[str | None, "What you want to know, in plain words. Omit it to list memories, stored ones first."]
 _Branch = Annotated[
     str | None, "The git branch being worked on. Imported commits count as current only if in effect on it."
@@ -28,7 +35,7 @@ _Branch = Annotated[
 _Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]
 
 
-@operation(stages=recall_stages)
+@operation(stages=recall_stages, is_fresh=True)
 def recall(
     call: Call,
     question: _Question = None,
@@ -56,18 +63,14 @@ def recall(
             "`databases` needs a server with several databases, and does not work in a statement of your own.",
             hint="Use it with the method, route or command `recall`, on `memoradb serve --databases`.",
         )
-    # These load NumPy, which code that only reads the declarations does not need.
-    from ..search.opening import is_memory
-    from ..search.recalling import recall_by_id, recall_memories
-
     if call.is_by_model and question and not id:  # it often passes an id as the question
         words = question.strip()
-        if time_of_id(words) and is_memory(call, words):
+        if time_of_id(words) and opening.is_memory(call, words):
             id = words
     if id:
         spaces = searched(call, selection.get("space"), selection.get("spaces"))
         names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
-        response = recall_by_id(call, id, spaces if names_spaces else None, skip)
+        response = recalling.recall_by_id(call, id, spaces if names_spaces else None, skip)
     else:
         request = SearchRequest(
             question=question,
@@ -80,7 +83,7 @@ def recall(
             current_session=current_session,
         )
         spaces = request.criteria.spaces
-        response = recall_memories(call, request)
+        response = recalling.recall_memories(call, request)
     if branch:
         from ..search.branches import Branch  # few searches need git
 

@@ -29,12 +29,15 @@ def correct_results(
     Returns:
         The id and text of each ``successor``.
     """
-    quoting = (result for result in _find_quoting(results) if call.is_by_model or hasattr(result, "repeats"))
-    if (first := next(quoting, None)) is None or not may_need_corrections(call):
+    if results and type(results[0]) is Found:  # a recall need not search its results
+        quoting = results
+    else:
+        quoting = [result for result in _find_quoting(results) if call.is_by_model or hasattr(result, "repeats")]
+    if not quoting or not may_need_corrections(call):
         return []
     corrector = Corrector(call, question, metadata=metadata)
     successors: list[tuple[str, str]] = []
-    for result in (first, *quoting):
+    for result in quoting:
         field = _find_text_field(result)
         text = getattr(result, field)
         checked = corrector.check(result.id, text)

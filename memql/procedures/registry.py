@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import islice
+from types import NoneType
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 import numpy as np
@@ -111,6 +112,14 @@ class Field(Struct, frozen=True):
     name: str
     type_text: str
     type: Type
+    exact: frozenset[object] = frozenset()
+    """Common Python classes whose values fit as they are. Testing the flags of ``type`` is slow."""
+
+
+@cache
+def _exact_classes(text: str) -> frozenset[object]:
+    classes = {Type.NULL: NoneType, Type.STRING: str, Type.LIST: list, Type.MAP: dict}
+    return frozenset(kind for flag, kind in classes.items() if flag in parse_type(text))
 
 
 ProcedureMode: TypeAlias = Literal["READ", "WRITE", "DEFAULT"]
@@ -175,6 +184,11 @@ class Procedure(Struct, frozen=True):
     is_user_defined: bool = False
     is_internal: bool = False
     """Whether SHOW PROCEDURES, completion and suggestions leave it out. It can be called like any other."""
+    direct: Callable[..., object] | None = None
+    """For a procedure that only reads: a twin of ``function`` that returns Python objects in place of rows.
+
+    It charges them to the context, and keeps no reference to them. See ``Options.is_direct``.
+    """
 
     @property
     def is_void(self) -> bool:
@@ -197,9 +211,16 @@ class Procedure(Struct, frozen=True):
             self._authorize(context)
         return self._as_running(self._run, self.checked(arguments), context)
 
+    def call_directly(self, arguments: Sequence[Value], context: Context) -> object:
+        """Like ``call``, but return what ``direct`` does."""
+        if self.action is not Action.READ:
+            self._authorize(context)
+        return self._as_running(self._run_directly, self.checked(arguments), context)
+
     def checked(self, arguments: Sequence[Value]) -> list[Value]:
         """Return the arguments as the function takes them; raise TypeMismatch if one does not fit the signature."""
-        return [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
+        pairs = zip(self.inputs, arguments)  # noqa: B905 - optional ones may be missing
+        return [value if type(value) in field.exact else self._coerced(field, value) for field, value in pairs]
 
     def call_many(self, piece: Sequence[Any], context: Context) -> Answers | None:
         """Make the calls of a piece of ``batching``; return None if they must be made one by one."""
@@ -260,6 +281,10 @@ class Procedure(Struct, frozen=True):
                 detail="ProcedureCallFailed",
             ) from error
 
+    def _run_directly(self, arguments: Sequence[Value], context: Context) -> object:
+        assert self.direct is not None
+        return self.direct(context, *arguments)
+
     def _checked_rows(self, rows: Iterable[dict[str, Any]], context: Context) -> Iterator[dict[str, Value]]:
         """Copy each row before asking for the next, for which a generator may use the same map or list."""
         from ..parameters import normalise
@@ -314,6 +339,8 @@ class ProcedureRegistry:
     def __init__(self) -> None:
         self._procedures: dict[str, Procedure] = {}
         """Those that are not built in, by lower-case name."""
+        self._direct: dict[tuple[str, ...], Procedure] = {}
+        """What ``directly_called`` has found, by the statement and the names of its parameters."""
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
         """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
         self.by_name: dict[str, Callable[[str], Procedure | None]] = {}
@@ -350,6 +377,7 @@ class ProcedureRegistry:
         self.has_user_defined = True
         made = make_procedure(name, inputs, outputs, function, mode, description)
         self._procedures[name.lower()] = structs.replace(made, is_user_defined=True)
+        self._direct = {}
 
     def _make_further(self, prefix: str) -> None:
         """Load the procedures of a namespace. Loading is idempotent, so concurrent calls need no lock."""
@@ -369,6 +397,21 @@ class ProcedureRegistry:
         if found is None and (family := family_of(name)):
             load_family(family)
             return _OF_FAMILIES.get(name)
+        return found
+
+    def directly_called(self, text: str, parameters: Collection[str]) -> Procedure | None:
+        """Return the procedure of ``CALL name($a, $b)`` if it has ``direct``, and the parameters are its inputs."""
+        known, key = self._direct, (text, *parameters)
+        if (found := known.get(key)) is not None:
+            return found
+        found = self.lookup(text.removeprefix("CALL ").partition("(")[0])
+        if found is None or found.direct is None:
+            return None
+        names = [field.name for field in found.inputs]
+        arguments = ", ".join(f"${name}" for name in names)
+        if key != (f"CALL {found.name}({arguments})", *names):
+            return None
+        known[key] = found
         return found
 
     def stages(self, name: str, view: GraphView) -> Iterable[tuple[str, str]]:
@@ -404,7 +447,7 @@ def make_procedure(
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
         name,
-        tuple(Field(n, t, parse_type(t)) for n, t in inputs),
+        tuple(Field(n, t, parse_type(t), _exact_classes(t)) for n, t in inputs),
         tuple(Field(n, t, parse_type(t)) for n, t in outputs),
         function,
         mode,

@@ -33,12 +33,12 @@ def reachable(root):
                 waiting += item.keys() if isinstance(item, dict) else ()
 
 
-def test_a_new_user_of_a_new_database_plans_only_its_own_two_calls():
+def test_a_new_user_of_a_new_database_plans_only_the_call_that_writes():
     counts = []
     for users in (("ada", "bo"), ("cy", "di")):
         with memoradb.open() as db:
             counts += [calls_to(shared_plans.plan, turn, db, user) for user in users]
-    assert counts[2:] == [2, 2]
+    assert counts[2:] == [1, 1]
 
 
 def test_a_changed_index_changes_the_plan_but_binds_nothing_again():
