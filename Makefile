@@ -274,6 +274,7 @@ options.operations = --only '$(ONLY)' --stores '$(STORES)'
 options.paths = --against '$(AGAINST)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
+options.recall = --against '$(AGAINST)' --only '$(ONLY)' --sizes '$(SIZES)' --rounds $(ROUNDS) --stores '$(STORES)'
 options.relational = --scale $(SCALE) --rounds $(ROUNDS)
 options.retention = --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'

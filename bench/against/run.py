@@ -12,8 +12,8 @@ databases are cached under ``.cache``; the ``load`` section reloads the engine's
 written by the other commit, so this checkout must be able to read its format.
 
 ``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
-only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store, and
-``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings, joins
+only when it is named. ``ONLY=reads`` does so by the size of the store; ``bench recall`` does on generated text.
+``ONLY=ranking`` compares statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings, joins
 without an equality, and computes statistics by group.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
 maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
@@ -65,7 +65,6 @@ TABLES = {
     "updates": "bench.updates.run",
     "texts": "bench.retrieval.building",
     "reads": "bench.memory.reads",
-    "recalls": "bench.memory.recalls",
 }
 """The module that has the ``workload`` of each table."""
 LIMIT_SECONDS = 2.0

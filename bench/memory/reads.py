@@ -8,10 +8,10 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from itertools import cycle, islice
+from itertools import count, cycle, islice
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,8 +20,7 @@ from bench.against.runner import Run, Stores, Workload
 from bench.datasets import clone
 from bench.years import stores as years
 
-from .data import locomo
-from .recalls import messages_of
+from .data import Conversation, locomo
 from .sessions import Place, begin
 
 SIZES: Final = 30_000, 1_000
@@ -49,6 +48,15 @@ OTHERS: Final[dict[str, Callable[[memoradb.Database, str], object]]] = {
     "recall in a serializable transaction": partial(_in_transaction, "serializable"),
     "recall under snapshot isolation": partial(_in_transaction, "snapshot"),
 }
+
+
+def messages_of(conversations: Sequence[Conversation]) -> Iterator[dict[str, Any]]:
+    """Yield messages without end. Each pass has its own sessions, and texts that differ by trailing dots."""
+    for repetition in count():
+        for number, conversation in enumerate(conversations):
+            for message in conversation.messages:
+                text, session = message.text + "." * repetition, f"{repetition}-{number}-{message.session}"
+                yield {"content": text, "speaker": message.speaker, "session": session, "at": message.at}
 
 
 def _fill(size: int, folder: Path) -> None:

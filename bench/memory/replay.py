@@ -38,7 +38,7 @@ from memoradb.memory.operations.remind import remind
 from memoradb.storage.background.supervisor import Supervisor
 
 from .data import locomo
-from .recalls import word_sums
+from .vectors import word_sums
 
 START: Final = datetime(2026, 3, 2, tzinfo=UTC)
 THINGS: Final = "invoice export|upload retry|image resizer|cron backup|search index|login form|tax report".split("|")

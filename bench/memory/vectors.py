@@ -1,18 +1,26 @@
-"""A model behind a cache on disk. Embedding both data sets takes about seven minutes of CPU time, once."""
+"""Embedders for benchmarks: a model behind a cache on disk, and sums of random word vectors.
+
+The model takes about seven minutes of CPU time for both data sets, once.
+"""
 
 from __future__ import annotations
 
 import sqlite3
+import zlib
 from collections.abc import Sequence
 from contextlib import closing
+from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 
 import memoradb
 from memoradb.memory.embed.choice import DEFAULT_MODEL, Choice
 from memoradb.memory.embed.models import Model, pinned
+
+DIMENSIONS: Final = 384
+"""Those of ``word_sums``."""
 
 
 class CachedModel:
@@ -32,6 +40,16 @@ class CachedModel:
                 rows = [(self.name, text, self._known[text]) for text in new]
                 file.executemany("INSERT OR IGNORE INTO vectors VALUES (?, ?, ?)", rows)
         return [np.frombuffer(self._known[text], np.float32) for text in texts]
+
+
+@cache
+def _word_vector(word: str) -> Any:
+    return np.random.default_rng(zlib.crc32(word.encode())).normal(size=DIMENSIONS).astype(np.float32)
+
+
+def word_sums(texts: Sequence[str]) -> list[Any]:
+    """Embed texts without a model."""
+    return [sum(map(_word_vector, text.lower().split()), _word_vector("")) for text in texts]
 
 
 def await_vectors(database: memoradb.Database) -> None:

@@ -27,6 +27,7 @@ FURTHER: Final = {
         "tests/test_bench.py",
         "tests/test_bench_longmemeval.py",
         "tests/test_bench_real.py",
+        "tests/test_bench_recall.py",
         "tests/test_datasets.py",
         "tests/docs/test_figures.py",
     ),
