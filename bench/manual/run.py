@@ -9,6 +9,7 @@ to compare with are installed into ``.cache/peers``. For ``SERVERS`` and ``AGAIN
 from __future__ import annotations
 
 import argparse
+import sqlite3
 import statistics
 import subprocess
 import sys
@@ -39,6 +40,7 @@ from bench.public.comparing import ratio
 from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
+from bench.recall import run as recall
 from bench.report import ROUNDS
 from bench.retrieval import beside, fusion, libraries, lucene, ranking
 from bench.saved import RESULTS, load, save
@@ -97,6 +99,7 @@ PEERS: Final = {
     "libraries": ("usearch", "hnswlib"),
     "linked-list": PEER_PACKAGES,
     "writes": ("chromadb",),
+    "recall": recall.PACKAGES,
     **beside.PEERS,
 }
 """The packages that each table compares MemoraDB with."""
@@ -268,6 +271,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="the names of some tables, with commas")
     options = parser.parse_args()
     measures = {
+        "recall": lambda: recall.table(options.stores),
         "starts": lambda: starts(options.stores),
         "busy": busy.table,
         "capture": capture,
@@ -326,5 +330,7 @@ def main() -> None:
             versions |= server_versions(options.servers)
         elif name in ("ingestion", "updates"):
             versions |= {key: found for key, found in server_versions(options.servers).items() if "falkor" in key}
+        elif name == "recall":
+            versions["SQLite"] = sqlite3.sqlite_version
         save(pages.SAVED, [{"name": name, "table": table, "versions": versions}], partial=True)
         pages.main()
