@@ -35,7 +35,7 @@ from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
 from ..model.reach import Extent, Reach, applies, folder_of, is_same_project, reach_at
 from ..model.restrictions import neighbours
-from ..model.statements import retracting_words
+from ..model.retractions import retracting_words
 from ..model.status import status_at
 from ..model.visibility import is_visible
 from ..model.withdrawals import REPEATS, STATED

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, TypeAlias
 
 import msgspec
 import numpy as np
 from msgspec import Raw, Struct
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.storage.text.passages import passages
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.view import Direction, Element, GraphView, HopReader
 
 from ..conflicts.outlines import Glance, Outline, glance_at, outline_of
 from ..conflicts.updates import Signature, Statement, statement_of
@@ -21,7 +22,6 @@ from ..local_time import is_announced, referred
 from ..model.conversation import role_of
 from ..model.deleted import LATER_DELETED
 from ..model.keys import KEY_PREFIX
-from ..model.statements import last_statements
 from ..model.stored_values import as_field_of
 from ..outputs import Found
 from ..text.patterns import is_standing, names_time
@@ -161,6 +161,30 @@ class Properties(dict[str, list[Any]]):
     def typed(self, key: str) -> list[Any]:
         """Return the values as the field of ``Found`` with that name has them."""
         return as_field_of(Found, key, self[key])
+
+
+def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
+    """Return a function from a memory's slot and its own time to the time of its last repetition, if that is later.
+
+    A repetition only adds an ``Episode``. It leaves ``at`` alone, which is a part of the claim that machines sync. A
+    message keeps its time in its conversation.
+    """
+    if "FROM" not in view.relationship_types():
+        return lambda _, at: at
+    follow: HopReader | None = None
+
+    def last_stated(slot: int, at: Any) -> Any:
+        nonlocal follow
+        if view.item(Element.NODE, slot, "message") is not None:
+            return at
+        follow = follow or view.hop_reader(("FROM",), Direction.OUT)
+        if follow(slot, 0) is not None:  # it has no episode
+            return at
+        episodes = slots_of(view.neighbours(slot, ("FROM",), Direction.OUT))
+        times = [at, *view.property(Element.NODE, episodes, "at").values()]
+        return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
+
+    return last_stated
 
 
 def shown_of(properties: Properties, sessions: Iterable[int]) -> list[Shown]:

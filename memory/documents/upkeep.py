@@ -76,7 +76,7 @@ class Upkeep:
         try:
             with uninterrupted():
                 _fill(snapshot, lacking[max(0, len(lacking) - count) :])
-        except MemoraDBError as error:  # the caller needs no entry, and its commit must not seem to fail
+        except Exception as error:  # the caller needs no entry, and its commit must not seem to fail
             self._job.failed(error)
 
     def follow(self, first_new: int) -> None:

@@ -12,6 +12,7 @@ from typing import Final
 import numpy as np
 
 from ..conflicts.outlines import glance_at
+from ..conflicts.updates import counts_once
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
 from .top import Hit
@@ -122,4 +123,4 @@ def _shared_match(hits: Sequence[Hit], count_min: float) -> float | None:
 def _is_amount(hit: Hit) -> bool:
     """Return whether a whole memory gives the amount of an event, which adds to other amounts."""
     glance = glance_at(hit.passage.text, "")
-    return not hit.passage.offsets and glance.has_number and glance.statement.counts_once
+    return not hit.passage.offsets and glance.has_number and counts_once(hit.passage.text)

@@ -15,6 +15,7 @@ from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call
+from ..documents.fields import last_statements
 from ..graph.retention import TrustedTime
 from ..graph.separating import log_id
 from ..model.access import Audience, Restriction
@@ -23,7 +24,6 @@ from ..model.deleted import CITED_PROMPT, COUNT, DELETED_SOURCES, DENIED, FROM_A
 from ..model.lineage import RUNS, surroundings
 from ..model.pieces import appended
 from ..model.restrictions import have, have_value, with_heirs
-from ..model.statements import last_statements
 from ..provenance.derivation import read
 from ..schema import RESTS_ON, level_of
 from ..selecting.gate import Gate

@@ -21,6 +21,7 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
+from ..conflicts.updates import counts_once
 from ..graph.projects import names_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
@@ -352,7 +353,7 @@ def _is_event(words: str) -> bool:
     if len(words) > WORDS_CHARACTERS or "?" in words:
         return False
     glance = glance_at(words, "")
-    return glance.has_number and not glance.is_change and glance.statement.counts_once
+    return glance.has_number and not glance.is_change and counts_once(words)
 
 
 def prompts_of(corpus: Corpus, slots: IntArray) -> IntArray:

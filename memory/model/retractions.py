@@ -1,18 +1,13 @@
-"""When a memory was last stated, and with which words the user took it back.
-
-A repetition only adds an ``Episode``. It leaves ``at`` alone, which is a part of the claim that machines sync.
-"""
+"""The words with which the user took a memory back."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.temporal import DateTime
-from memoradb.storage.view import Direction, Element, GraphView, HopReader
+from memoradb.storage.view import Direction, Element, GraphView
 
 from ..text.secrets import without_secrets
 from .changed import Change
@@ -22,29 +17,6 @@ from .typed import typed
 WORDS_MAX: Final = 400
 """The most characters of a retraction that are quoted. A longer one is left out, since a cut may change its meaning."""
 _NODE: Final = Element.NODE
-
-
-def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
-    """Return a function from a memory's slot and its own time to the time of its last repetition, if that is later.
-
-    A message keeps its time in its conversation.
-    """
-    if "FROM" not in view.relationship_types():
-        return lambda _, at: at
-    follow: HopReader | None = None
-
-    def last_stated(slot: int, at: Any) -> Any:
-        nonlocal follow
-        if view.item(_NODE, slot, "message") is not None:
-            return at
-        follow = follow or view.hop_reader(("FROM",), Direction.OUT)
-        if follow(slot, 0) is not None:  # it has no episode
-            return at
-        episodes = slots_of(view.neighbours(slot, ("FROM",), Direction.OUT))
-        times = [at, *view.property(_NODE, episodes, "at").values()]
-        return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
-
-    return last_stated
 
 
 def retracting_words(view: GraphView, change: Change, is_shown: Callable[[int], bool]) -> tuple[str, int]:
