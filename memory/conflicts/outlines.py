@@ -66,6 +66,8 @@ _IMPLIED: Final = {
     "works": re.compile(r"\W(?:job|joined|employer|started at)\b"),
 }
 """The words by which a state is usually told, each with the other words of its change."""
+_TELLING: Final = lazy_pattern(r"\b(?:job|employer|from|over)\b")
+"""The words of ``_IMPLIED`` and ``_FORMER`` that are no news by themselves."""
 _POSSESSIVE: Final = lazy_pattern(r"(?:the )?(?:my|our|\w+'s) ")
 
 
@@ -73,9 +75,13 @@ class Glance:
     """As much of a text as shows that it is in no pair. Most texts need only some of it, so the rest is lazy."""
 
     def __init__(self, text: str, speaker: str) -> None:
-        self._text, self._speaker = text, speaker
-        self.is_change = _CHANGE.search(_padded(text)) is not None
+        self._text, self._speaker, self._lowered = text, speaker, _padded(text)
+        self.is_change = _CHANGE.search(self._lowered) is not None
         self.has_number = _DIGIT.search(text) is not None
+
+    @cached_property
+    def _words(self) -> list[str]:
+        return _words_of(self._text)
 
     @cached_property
     def signature(self) -> Signature:
@@ -83,22 +89,30 @@ class Glance:
         return signature_of(statement_of(self._text, self._speaker))
 
     @cached_property
-    def numbers(self) -> frozenset[str]:
-        """The terms that are numbers, if it has a digit."""
-        words = _WORD.findall(_UNSAID.sub("", without_marks(self._text))) if self.has_number else ()
-        return frozenset([_term(word) for word in map(str.lower, words) if _kind(word) == "number"]) - {""}
+    def numbers(self) -> tuple[str, ...]:
+        """The terms that are numbers, in alphabetical order, if it has a digit."""
+        if not self.has_number:
+            return ()
+        return tuple(sorted({_term(word) for word in self._words if _kind(word) == "number"} - {""}))
 
     @cached_property
     def terms(self) -> frozenset[str]:
         """Its terms, and those that it implies."""
-        terms, implied = frozenset(terms_of(self._text)) - _SELF, _implied(_padded(self._text))
-        return terms | implied if implied and self.is_news else terms
+        terms = frozenset(filter(None, map(_term, self._words))) - _SELF
+        return terms | _implied(self._lowered) if self.is_news else terms
 
     @cached_property
     def is_news(self) -> bool:
         """Whether it tells of a change, of something new, or perhaps of an event."""
-        lowered = _padded(self._text)
-        return bool(self.is_change or _NEWS.search(lowered) or _PAST.search(lowered))
+        return bool(self.is_change or _NEWS.search(self._lowered) or _PAST.search(self._lowered))
+
+    @cached_property
+    def is_plain(self) -> bool:
+        """True only if its ``Outline`` would have no values, no news, nothing implied and nothing that has ended."""
+        text = self._text
+        if self.has_number or not (text.isascii() and text[1:].islower()) or "'" in text or "[" in text:
+            return False
+        return not (self.is_news or any(map(_is_telling, self._words)))
 
     @cached_property
     def is_brief(self) -> bool:
@@ -181,7 +195,17 @@ def voice_of(speaker: str) -> str:
 
 def terms_of(text: str) -> list[str]:
     """Return the terms of a text, as an ``Outline`` has them."""
-    return list(filter(None, map(_term, _WORD.findall(_UNSAID.sub("", without_marks(text)).lower()))))
+    return list(filter(None, map(_term, _words_of(text))))
+
+
+def _words_of(text: str) -> list[str]:
+    return _WORD.findall(_UNSAID.sub("", without_marks(text)).lower())
+
+
+@lru_cache(16_384)
+def _is_telling(word: str) -> bool:
+    """Return whether a word is a value or in the past tense, or may imply something or tell of an end."""
+    return bool(_kind(word) or _PAST.fullmatch(_padded(word)) or _TELLING.search(word))
 
 
 @memoized

@@ -7,8 +7,10 @@ is only one. Statements that can both hold, such as two allergies, do not count.
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from itertools import filterfalse
 from typing import Final
+from zlib import crc32
 
 from msgspec import Struct
 
@@ -46,7 +48,6 @@ _ONE_VALUE_WORDS: Final = lazy_pattern(
 )
 _ONE_VALUE: Final = lazy_pattern(f".*{_ONE_VALUE_WORDS.pattern}")
 """Matches up to a value of which there is only one."""
-_VALUE: Final = lazy_pattern(f" (?:{NUMBER.pattern}|{DAY.pattern})")
 _DIGIT: Final = lazy_pattern(r"\d")
 _AMOUNT_OF_EVENT: Final = lazy_pattern(
     rf"(?=\D*\d)(?:\D*?\b(?<!is )(?<!are )(?:{IRREGULAR_PAST}|(?<=[^s] )cost)\b"
@@ -145,35 +146,40 @@ def _after_move(move: re.Match[str]) -> str:
 class Signature(Struct, frozen=True, gc=False, array_like=True):
     """Enough of a ``Statement`` to rule out nearly all others that it cannot take the place of."""
 
-    keys: frozenset[str]
-    """Two statements without a denial share one of these if one ``outdates`` the other."""
-    starts: tuple[str, ...]
-    """The first two stems of each claim."""
-    denials: tuple[str, ...]
+    keys: tuple[int, ...]
+    """Two statements without a denial share one of these checksums if one ``outdates`` the other."""
+    starts: tuple[int, ...]
+    """A checksum of the first two stems of each claim."""
+    denials: tuple[int, ...]
     """The same of the claims that are denied."""
 
     def may_compete(self, other: Signature) -> bool:
         """Return False only if neither statement ``outdates`` the other."""
-        if not self.keys.isdisjoint(other.keys):
+        if not {*self.keys}.isdisjoint(other.keys):
             return True
-        return any(map(other.starts.__contains__, self.denials)) or any(map(self.starts.__contains__, other.denials))
+        if not (self.denials or other.denials):
+            return False
+        return not ({*self.denials}.isdisjoint(other.starts) and {*other.denials}.isdisjoint(self.starts))
 
 
 def signature_of(statement: Statement) -> Signature:
     """Return a key for each way in which ``_replaces`` can hold."""
-    keys, starts, denials = list[str](), list[str](), list[str]()
+    keys: list[int] = []
+    starts: list[int] = []
+    denials: list[int] = []
     for claim in statement.claims:
-        starts.append(start := " ".join(claim.stems[:2]))
+        starts.append(start := crc32(" ".join(claim.stems[:2]).encode()))
         if claim.is_denied:
             denials.append(start)
             continue
-        if _VALUE.search(said := " ".join(claim.words)) or _ONE_VALUE_WORDS.search(said):
+        if any(map(kind_of, claim.words)) or _ONE_VALUE_WORDS.search(" ".join(claim.words)):
             keys.append(start)
         # Opposites differ in one word, so they agree in the first or the second half of the others.
-        rest = list(filterfalse(_LINKS.__contains__, claim.stems[1:]))
-        subject, half = f"{len(rest)} {claim.stems[0]}", len(rest) // 2
-        keys += f"{subject} {' '.join(rest[:half])} <", f"{subject} > {' '.join(rest[half:])}"
-    return Signature(frozenset(keys), tuple(starts), tuple(denials))
+        subject, *rest = claim.stems[0], *filterfalse(_LINKS.__contains__, claim.stems[1:])
+        half = len(rest) // 2
+        for words in ((subject, *rest[:half], "<"), (subject, ">", *rest[half:])):
+            keys.append(crc32(" ".join(words).encode(), len(rest)))
+    return Signature(tuple(dict.fromkeys(keys)), tuple(starts), tuple(denials))
 
 
 def outdates(new: Statement, old: Statement) -> bool:
@@ -227,6 +233,7 @@ def _is_verb(word: str, claim: Claim) -> bool:
     return word in _VERBS or (word[-1] == "s" and not claim.is_name(word))
 
 
+@lru_cache(16_384)
 def kind_of(word: str) -> str | None:
     """Return "number" or "day" for a word that is one."""
     return "number" if NUMBER.fullmatch(word) else "day" if DAY.fullmatch(word) else None

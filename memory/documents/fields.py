@@ -83,19 +83,18 @@ class StoredGlance(Struct, array_like=True, gc=False):
     is_news: bool
     is_brief: bool
     is_claim: bool
+    is_plain: bool
     terms: frozenset[str]
-    numbers: frozenset[str]
+    numbers: tuple[str, ...]
     signature: Signature
 
 
 AnyGlance: TypeAlias = Glance | StoredGlance
 
 
-class Said(Struct, gc=False):
+class Said(Struct, array_like=True, gc=False):
     """A memory that is short enough to change another, or to be changed; see ``ranking.successors``."""
 
-    slot: int
-    text: str
     speaker: str
     time: tuple[int, int]
     """The days since 1970 and the nanoseconds in UTC. As one number they would not always fit 64 bits."""
@@ -105,6 +104,9 @@ class Said(Struct, gc=False):
     """Whether an assistant said it."""
     glance: AnyGlance
     """Enough of its wording to rule out most pairs."""
+    slot: int = -1
+    text: str = ""
+    """These two are not encoded."""
 
     @property
     def statement(self) -> Statement:
@@ -115,6 +117,10 @@ class Said(Struct, gc=False):
     def outline(self) -> Outline:
         """Its wording."""
         return outline_of(self.text, self.speaker)
+
+
+class _StoredSaid(Said):
+    glance: StoredGlance  # pyright: ignore[reportIncompatibleVariableOverride, reportGeneralTypeIssues]
 
 
 class Stored(Struct, array_like=True, gc=False):
@@ -128,13 +134,14 @@ class Stored(Struct, array_like=True, gc=False):
     place: Place | None
     """None for a message of an earlier release, whose place is inferred."""
     encoded_shown: Raw
+    said_at: tuple[int, int] | None
+    """``Said.time``; None if it can be in no pair."""
     encoded_said: Raw
 
 
 decode: Final = msgspec.msgpack.Decoder(Stored).decode
 decode_shown: Final = msgspec.msgpack.Decoder(Shown).decode
-decode_said: Final = msgspec.msgpack.Decoder(tuple[str, tuple[int, int], bool, bool, StoredGlance] | None).decode
-"""Gives the fields of ``Said`` from ``speaker`` on."""
+decode_said: Final = msgspec.msgpack.Decoder(_StoredSaid).decode
 
 
 class Properties(dict[str, list[Any]]):
@@ -225,7 +232,7 @@ def said_of(properties: Properties, sessions: Iterable[int]) -> list[Said | None
         if text and is_short and isinstance(time := last_stated(slot, start or at), DateTime):
             name, is_reply = speaker_of(speaker, role), role_of(speaker, role) == "assistant"
             found.append(
-                Said(slot, text, name, divmod(time.utc_ns(), DAY_NS), is_record, is_reply, glance_at(text, name))
+                Said(name, divmod(time.utc_ns(), DAY_NS), is_record, is_reply, glance_at(text, name), slot, text)
             )
         else:
             found.append(None)
@@ -255,22 +262,13 @@ def stored_of(values: Computed) -> list[Stored]:
         texts = [text[start:stop] for start, stop in passages(text)] if text else []
         marks = bytes([names_time(one) | is_standing(one) << 1 for one in checked(texts)])
         whole = text if texts == [text] else None
-        found.append(
-            Stored(
-                id,
-                whole,
-                marks,
-                None if is_old else place,
-                Raw(_encode(shown)),
-                Raw(_encode(said and _fields_of(said))),
-            )
-        )
+        encoded = Raw(_encode(shown)), said and said.time, Raw(_encode(said and _fields_of(said)))
+        found.append(Stored(id, whole, marks, None if is_old else place, *encoded))
     return found
 
 
 def _fields_of(said: Said) -> tuple[object, ...]:
     one = said.glance
-    flags = one.is_change, one.has_number, one.is_news, one.is_brief, one.is_claim
-    signature = sorted(one.signature.keys), one.signature.starts, one.signature.denials  # the same in each process
-    glance = *flags, sorted(one.terms), sorted(one.numbers), signature
+    flags = one.is_change, one.has_number, one.is_news, one.is_brief, one.is_claim, one.is_plain
+    glance = *flags, sorted(one.terms), one.numbers, one.signature  # sorted, to give the same bytes in each process
     return said.speaker, said.time, said.is_record, said.is_reply, glance

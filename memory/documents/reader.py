@@ -108,27 +108,26 @@ class Documents(dict[int, Stored | None]):
             self._index is store.documents and not self.view.nodes_with_label(RULES.label) <= self._index.values.slots
         )
 
-    def _flagged(self, name: str) -> tuple[BitMap, BitMap]:
-        """Return the memories of which the index has a boolean doc value as true, and those that it cannot tell of."""
-        memories = self.view.nodes_with_label(RULES.label)
-        if self._snapshot is None:
-            return _NONE, memories
-        index = self._snapshot.store.documents
-        values = index.values
-        unknown, flagged = memories - values.slots, memories & values.flagged[name]
-        if (changed := index.changed_since(self._position)) is None:
-            return _NONE, memories
-        if changed or self._border:
-            unknown |= memories & (changed | self._border)
-        return flagged - unknown if unknown else flagged, unknown
-
-    def may_have(self, name: str) -> bool:
-        """Return False if the index shows that a boolean doc value is false for all memories."""
-        return any(self._flagged(name))
+    def may_have(self, *names: str) -> bool:
+        """Return False if the index shows that some boolean doc values are false for all memories."""
+        if (snapshot := self._snapshot) is None or self._border:
+            return True
+        values = (index := snapshot.store.documents).values
+        if not snapshot.nodes_with_label(RULES.label) <= values.slots:
+            return True
+        return any(map(values.flagged.__getitem__, names)) or index.changed_at > self._position
 
     def having(self, name: str) -> BitMap:
         """Return the memories of which a boolean doc value is true. A transaction may record none of these reads."""
-        flagged, unknown = self._flagged(name)
+        if not self.may_have(name):
+            return _NONE
+        flagged, unknown = _NONE, (memories := self.view.nodes_with_label(RULES.label))
+        if self._snapshot is not None:
+            values = (index := self._snapshot.store.documents).values
+            lacking, known = memories - values.slots, memories & values.flagged[name]
+            if (changed := index.changed_since(self._position)) is not None:
+                unknown = lacking | (memories & (changed | self._border))
+                flagged = known - unknown
         if not unknown:
             return flagged
         slots = slots_of(unknown)
@@ -152,10 +151,8 @@ class Documents(dict[int, Stored | None]):
             return Computed(self.view, slots)
         values = index.values
         rows = values.rows.take(slots)
-        signs = rows | slots
-        records = values.records.take(rows) if len(values.records) else None
-        changed = index.changed_since(self._position)
-        if records is None or changed is None:
+        records, signs = values.records.take(rows), rows | slots
+        if (changed := index.changed_since(self._position)) is None:
             return Computed(self.view, slots)
         if signs.item(signs.argmin()) >= 0 and not (changed or self._border):
             return records
@@ -174,18 +171,18 @@ class Documents(dict[int, Stored | None]):
         made = iter(shown_of(*self._lacking(slots, each)))
         return [decode_shown(one.encoded_shown) if one else next(made) for one in each]
 
-    def said(self, slots: Sequence[int]) -> list[Said | None]:
-        """Return each memory as a ``Said``, or None if it can be in no pair."""
+    def said(self, slots: Sequence[int], since: tuple[int, ...] = ()) -> list[Said]:
+        """Return those of some memories that can be in a pair, and whose ``Said.time`` is not before ``since``."""
         each = list(map(self.__getitem__, slots))
         made = iter(said_of(*self._lacking(slots, each)) if None in each else ())
-        found: list[Said | None] = []
+        found: list[Said] = []
         for slot, one in zip(slots, each, strict=True):
             if one is None:
-                found.append(next(made))
-            elif fields := decode_said(one.encoded_said):
-                found.append(Said(slot, one.text or str(self.view.item(Element.NODE, slot, "content")), *fields))
-            else:
-                found.append(None)
+                if (said := next(made)) and said.time >= since:
+                    found.append(said)
+            elif one.said_at and one.said_at >= since:
+                found.append(said := decode_said(one.encoded_said))
+                said.slot, said.text = slot, one.text or str(self.view.item(Element.NODE, slot, "content"))
         return found
 
     def _lacking(self, slots: Sequence[int], each: Sequence[Stored | None]) -> tuple[Properties, list[int]]:

@@ -7,8 +7,7 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, FloatArray, IntArray, ragged_positions
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 
 from ..cache import stamp_of
 from ..call import Call
@@ -90,19 +89,9 @@ def _known_share(call: Call, corpus: Corpus, searched: Searched | None) -> float
     state = rows.tobytes(), version.slots.take(rows).tobytes(), version.lengths[0].take(rows).tobytes()
     cached = call.state.cache(_Measured).get(key)
     if cached is None or cached[0] != state:
-        passages = np.unique(_terms(corpus, rows), return_counts=True)[1]
+        passages = np.unique(version.distinct_tokens(rows), return_counts=True)[1]
         cached = _keep(call, key, state, 1 - np.count_nonzero(passages == 1) / max(1, passages.sum()))
     return float(cached[1])
-
-
-def _terms(corpus: Corpus, rows: IntArray) -> IntArray:
-    """Return the distinct terms of each of some ascending rows, one after the other."""
-    pairs = [np.zeros(0, np.int64)]
-    for segment in corpus.version.segments:
-        own = rows[rows.searchsorted(segment.first) : rows.searchsorted(segment.stop)]
-        offsets, places = ragged_positions(segment.starts, own - segment.first)
-        pairs.append(own.repeat(np.diff(offsets)) << 32 | segment.tokens.take(places))
-    return distinct(np.concatenate(pairs)) & 0xFFFFFFFF
 
 
 def cosines_by_chance(call: Call, corpus: Corpus, meaning: Meaning, searched: Searched | None) -> Cosines:

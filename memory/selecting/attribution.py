@@ -29,7 +29,7 @@ def attribute(call: Call, results: Sequence[Any], slots: Sequence[int]) -> None:
             if _may_be_rewritten(result) and view.item(Element.NODE, slot, "revision") is not None:
                 result.first_speaker = result.speaker
                 result.speaker = None
-    if not call.authors.may_occur:
+    if not call.may_have_others():
         return
     for result, author in zip(results, call.authors.of(view, np.array(slots, np.int64)).tolist(), strict=True):
         result.author = author

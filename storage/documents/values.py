@@ -28,7 +28,7 @@ class Values:
         self.slots = BitMap()
         """The nodes that have a record."""
         self.rows = SlotRows()
-        self.records = records[:0]
+        self.records = np.zeros(1, records.dtype)
         """Has room for more, and keeps the records that were removed."""
         self.flagged = {name: BitMap() for name in records.dtype.names or () if records.dtype[name].kind == "b"}
         """For each boolean doc value, the nodes of which it is true."""
