@@ -26,6 +26,7 @@ from .graph.bitmaps import bitmap_of, contained
 from .graph.neighbour_sets import NO_NEIGHBOURS, without_nodes
 from .index.condition import Condition
 from .store.hidden import Hidden, Lineage, hidden_in
+from .store.names import Names
 from .store.neighbour_reads import hub_of
 from .store.snapshot import Snapshot
 from .store.statistics import ViewStatistics
@@ -165,6 +166,12 @@ class Guarded(Snapshot):
         return 0
 
     # --- names
+
+    def property_keys(self) -> Sequence[str]:
+        return self._unlisted_keys()
+
+    def relationship_types(self) -> Sequence[str]:
+        return Names(self.counts_by_type.keys, self.counts_by_type.__contains__)
 
     def keys_of(self, element: Element) -> Sequence[str]:
         return [key for key in self._plain.keys_of(element) if self._has_key(element, key)]

@@ -46,6 +46,7 @@ _NEWS: Final = lazy_pattern(r"\W(?:new|again|since|started|joined|became|bought|
 _FORMER: Final = lazy_pattern(
     rf"\W(?:(?:{_ENDS}|from(?= .+ to ))\b|(?P<after>(?:is|are|was|were|been) (?:gone|over$|{_ENDED})))"
 )
+_ANALYZER: Final = analyzer("conversation")
 _NONE: Final = frozenset[str]()
 _FORMER_MAX: Final = 3
 """The most terms of a thing that is said to have ended."""
@@ -172,7 +173,7 @@ class Outline(Struct, frozen=True, gc=False):
 @lru_cache(16_384)
 def _term(word: str) -> str:
     """Return the search terms of a word as one text, which is empty for a stop word."""
-    return "" if word in _NO_TOPIC else " ".join(analyzer("conversation").phrase(word))
+    return "" if word in _NO_TOPIC else " ".join(_ANALYZER.phrase(word))
 
 
 @lru_cache(16_384)

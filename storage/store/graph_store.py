@@ -52,6 +52,7 @@ from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
 from ..view import Element, IndexDefinition, IndexKind
 from .hub_cache import HubCache
+from .names import ListedNames
 from .pinned_dict import LabelSets, PinnedDict
 from .requests import RequestTable
 from .search_indexes import fulltext, mixed, vector_index
@@ -114,6 +115,8 @@ class GraphStore:
         self.columns: dict[Element, dict[str, PropertyColumn]] = {Element.NODE: {}, Element.RELATIONSHIP: {}}
         self.unused_column = PropertyColumn(self.undo)
         """Stands for each key that no element has any more. Nothing writes to it."""
+        self.listed_keys, self.listed_types = (0, 0, ListedNames(())), ListedNames(())
+        """The names that a snapshot has last listed; the keys with their numbers for nodes and relationships."""
         self.key_indexes = {element: KeyIndex() for element in Element}
         self.indexes: dict[str, Index] = {}
         self.documents = DocumentIndex()

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
+from typing import Any, Final
+
+LISTED_MAX: Final = 256
+"""Up to this many names are listed anew after a commit that adds one."""
 
 
 class Names(Sequence[str]):
@@ -39,7 +42,31 @@ class Names(Sequence[str]):
         return self._list()[index]
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Names | list) and self._list() == list(other)
+        return isinstance(other, Names | ListedNames | list) and self._list() == list(other)
 
     def __repr__(self) -> str:
         return repr(self._list())
+
+
+class ListedNames(frozenset[str], Sequence[str]):  # pyright: ignore[reportIncompatibleMethodOverride]
+    """Like ``Names``, for a few that many snapshots share. A search tests for some forty, which must be quick."""
+
+    def __init__(self, names: Iterable[str]) -> None:
+        self._listed = sorted(frozenset[str].__iter__(self))
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._listed)
+
+    def __getitem__(self, index: Any) -> Any:
+        return self._listed[index]
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Sequence) and self._listed == list(other)  # pyright: ignore[reportUnknownArgumentType]
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    __hash__ = frozenset.__hash__
+
+    def __repr__(self) -> str:
+        return repr(self._listed)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from weakref import ref
 
 import numpy as np
@@ -17,7 +17,7 @@ from ..graph.bitmaps import below
 from ..view import (
     Element,
 )
-from .names import Names
+from .names import LISTED_MAX, ListedNames, Names
 from .pinned import Pinned
 
 
@@ -25,16 +25,20 @@ class PropertyReads(Pinned):
     """The part of a snapshot that reads property columns."""
 
     def property_keys(self) -> Sequence[str]:
-        return Names(self._all_keys, self._has_any_key)
+        of_nodes, of_relationships, names = self.store.listed_keys
+        if of_nodes == self._node_keys and of_relationships == self._relationship_keys:  # keys are never removed
+            return names
+        if self._node_keys + self._relationship_keys > LISTED_MAX:
+            return self._unlisted_keys()
+        names = ListedNames(self._unlisted_keys())
+        self.store.listed_keys = self._node_keys, self._relationship_keys, names
+        return names
 
-    def _all_keys(self) -> Iterable[str]:
-        return *self.keys_of(Element.NODE), *self.keys_of(Element.RELATIONSHIP)
-
-    def _has_any_key(self, key: str) -> bool:
-        of_nodes, of_relationships = self.store.columns.values()
-        if key not in of_nodes and key not in of_relationships:  # most keys that the memory layer asks for
-            return False
-        return self._has_key(Element.NODE, key) or self._has_key(Element.RELATIONSHIP, key)
+    def _unlisted_keys(self) -> Names:
+        return Names(
+            lambda: (*self.keys_of(Element.NODE), *self.keys_of(Element.RELATIONSHIP)),
+            lambda key: self._has_key(Element.NODE, key) or self._has_key(Element.RELATIONSHIP, key),
+        )
 
     def _has_key(self, element: Element, key: str) -> bool:
         columns = self.store.columns[element]

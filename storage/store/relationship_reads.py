@@ -30,7 +30,7 @@ from ..view import (
     sums_of,
 )
 from .facts import loops_of
-from .names import Names
+from .names import LISTED_MAX, ListedNames, Names
 from .pinned import Pinned
 
 _NONE = np.zeros(0, np.int64)
@@ -44,7 +44,12 @@ class RelationshipReads(Pinned):
     """The states that an expansion without a type visits, once there is a combined adjacency."""
 
     def relationship_types(self) -> Sequence[str]:
-        return Names(self.counts_by_type.keys, self.counts_by_type.__contains__)
+        names = self.store.listed_types
+        if len(names) != len(self._adjacency):  # types are never removed
+            if len(self._adjacency) > LISTED_MAX:
+                return Names(self.counts_by_type.keys, self.counts_by_type.__contains__)
+            names = self.store.listed_types = ListedNames(self._adjacency)
+        return names
 
     def type_codes(self, slots: IntArray) -> NDArray[Any]:
         """Return the type code of each relationship."""
