@@ -42,15 +42,10 @@ class Gate:
         self._view = view.overlay if isinstance(view, Recorder) else view
         self._rules: dict[Restriction, Access] = {}
         for restriction, access in TABLE[audience].items():
-            if self._may_occur(restriction) and not (is_match and access is Access.IF_MATCHED):
+            if may_occur(self._view, restriction) and not (is_match and access is Access.IF_MATCHED):
                 self._rules[restriction] = access
-
-    def _may_occur(self, restriction: Restriction) -> bool:
-        if not may_occur(self._view, restriction):
-            return False
-        if restriction is not Restriction.EXCLUDED or "excluded" in self._view.property_keys():
-            return True
-        return Documents(self._view).may_have("is_old")
+        if Restriction.EXCLUDED in self._rules and not Documents(self._view).may_have("is_excluded", "is_old"):
+            del self._rules[Restriction.EXCLUDED]
 
     def admits(self, slots: IntArray) -> BoolArray:
         """Return a mask of the memories that the audience may read."""
@@ -68,6 +63,8 @@ class Gate:
 
     def filters(self, slots: IntArray) -> list[Callable[[IntArray], BoolArray]]:
         """Return the filters for the visible rows of an index with these slots; none if the guard suffices."""
+        if not self._rules:
+            return []
         denial = self._seen.hidden.denial if isinstance(self._seen, Guarded) else None
         enforced = TABLE[Audience.LOOKUP] if isinstance(denial, Denied) and denial.is_complete else ()
         return [lambda rows: self.admits(slots.take(rows))] if self._rules.keys() - enforced else []

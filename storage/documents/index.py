@@ -19,7 +19,7 @@ import msgspec
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import CorruptionError
 from memoradb.core.footprint import ENTRY_BYTES
@@ -149,10 +149,13 @@ class DocumentIndex:
             self._values = self._values.without(nodes)
             for slot in nodes if self._fresh else ():
                 self._fresh_bytes -= len(self._fresh.pop(slot, b""))
-        self._mark_dirty(slots_of(nodes))
+        self._mark_dirty(nodes)
 
-    def _mark_dirty(self, slots: IntArray) -> None:
-        self._dirty |= dict.fromkeys(distinct(slots >> BLOCK_BITS).tolist(), object())
+    def _mark_dirty(self, nodes: BitMap) -> None:
+        rank, token = 0, object()
+        while rank < len(nodes):
+            number = nodes[rank] >> BLOCK_BITS
+            self._dirty[number], rank = token, nodes.rank((number + 1 << BLOCK_BITS) - 1)
 
     def _lose(self, number: int, error: CorruptionError) -> None:
         report_damage(error)
@@ -173,7 +176,7 @@ class DocumentIndex:
             self._fresh.update(zip(slots.tolist(), fields, strict=True))
             self._fresh_bytes += (size := sum(map(len, fields)))
             values.put(slots, records)
-            self._mark_dirty(slots)
+            self._mark_dirty(nodes - refused)
         LOADS.note(size + len(slots) * (ENTRY_BYTES + records.itemsize))
 
     # --- checkpoints
