@@ -57,7 +57,8 @@ class Place(Struct, array_like=True, gc=False):
 class Shown(Struct, array_like=True, gc=False):
     """The fields of a ``Found`` that no question affects. Its times are not yet in the store's zone."""
 
-    type: str
+    type: str | None
+    """None if the node has several, since their order depends on the reader; see ``type_of``."""
     at: DateTime | None
     speaker: str | None
     session: str | None
@@ -202,7 +203,7 @@ def shown_of(properties: Properties, sessions: Iterable[int]) -> list[Shown]:
     deleted = zip(properties[LATER_DELETED], said, properties["checked_at"], strict=True)
     ids = [view.item(Element.NODE, session, "id") if session >= 0 else None for session in sessions]
     columns = (
-        [next(filter("Memory".__ne__, view.node_labels(slot)), "observation").lower() for slot in slots],
+        [type_of(labels) if len(labels) <= 2 else None for labels in map(view.node_labels, slots)],
         as_field_of(Found, "at", said),
         properties.typed("speaker"),
         as_field_of(Found, "session", ids),
@@ -213,6 +214,11 @@ def shown_of(properties: Properties, sessions: Iterable[int]) -> list[Shown]:
         [None if time is None else _unless_renewed(time, renewals) for time, *renewals in deleted],
     )
     return list(map(Shown, *columns))
+
+
+def type_of(labels: Iterable[str]) -> str:
+    """Return the type of a memory with these labels."""
+    return next(filter("Memory".__ne__, labels), "observation").lower()
 
 
 def _unless_renewed(time: object, renewals: Iterable[object]) -> DateTime | None:

@@ -19,27 +19,17 @@ from memoradb.storage.documents.values import Records
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.text.analyzer import origin_of_words
 from memoradb.storage.text.settings import LAYOUT
 from memoradb.storage.view import Element, GraphView
 
 from ..cache import snapshot_of
-from ..model.errata import ERRATA
-from ..model.former import CORRECTS, FORMER
-from ..model.reach import REACH
-from ..schema import EDITED_TO
+from ..model.change_keys import OF_CHANGES
 from .fields import KEYS, MARKS, Properties, Said, Shown, Stored, decode, decode_said, decode_shown, said_of, shown_of
 from .values import COLUMNS, VALUE_KEYS, Computed
 
 REVISION: Final = 1
 """Increase this when the same graph gives other entries. Each release makes its own anyway."""
-
-OF_CHANGES: Final = (
-    *("status", FORMER, ERRATA, "valid_to", "project", REACH, "space", "id", "content"),
-    *("ended_by", "removed", "withheld", "kind", CORRECTS, "key", "sources", EDITED_TO),
-)
-"""The properties that ``model.changed`` reads. The index tells it when they have changed."""
 
 RULES: Final = Rules(
     origin=f"{__version__}, revision {REVISION}, passages {LAYOUT}, {origin_of_words('conversation')}",
@@ -102,11 +92,10 @@ class Documents(dict[int, Stored | None]):
         self[slot] = found
         return found
 
-    def is_behind(self, store: GraphStore) -> bool:
-        """Return whether the view is a state of this store, and could use entries that the index lacks."""
-        return (
-            self._index is store.documents and not self.view.nodes_with_label(RULES.label) <= self._index.values.slots
-        )
+    def is_behind(self) -> bool:
+        """Return whether the view could use entries that the index lacks."""
+        index = self._index
+        return index is not None and not self.view.nodes_with_label(RULES.label) <= index.values.slots
 
     def may_have(self, *names: str) -> bool:
         """Return False if the index shows that some boolean doc values are false for all memories."""

@@ -83,7 +83,7 @@ class Upkeep:
         """Run ``catch_up`` after a commit, and prepare the full-text index for the next search."""
         self.catch_up(first_new)
         snapshot = self._storage.store.snapshot()
-        if is_fulltext(index := snapshot.store.indexes.get(TEXT_INDEX)) and index.is_settled:
+        if (index := snapshot.store.indexes.get(TEXT_INDEX)) and is_fulltext(index) and index.is_settled:
             with suppress(MemoraDBError), uninterrupted():  # the next search reports it
                 index.reader(snapshot.position, snapshot.text_graph()).prepare()
 

@@ -15,9 +15,8 @@ from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..model.change_keys import DECIDING
 from ..model.conversation import Kind, Part
-from ..model.errata import ERRATA
-from ..model.former import FORMER
 from ..model.restrictions import are_spoken, have, neighbours
 from ..schema import FORGOTTEN, MEDIUM, Source
 
@@ -71,7 +70,7 @@ def _may_have_changed(values: Computed) -> BoolArray:
     """Return a mask of the memories that may have taken a claim back; see ``model.changed``."""
     view, slots = values.view, values.slots
     found = codes(view, slots, "status", (None, "ended", *FORGOTTEN)) > 0
-    for key in filter(view.property_keys().__contains__, (FORMER, ERRATA, "valid_to")):
+    for key in filter(view.property_keys().__contains__, DECIDING[1:]):
         found |= have(view, slots, key)
     return found
 
@@ -100,7 +99,7 @@ COLUMNS: Final[dict[str, tuple[str, Callable[[Computed], NDArray[Any]]]]] = {
 """The stored type of each doc value, and the function that computes it."""
 VALUE_KEYS: Final = (
     *("at", "checked_at", "pinned", "held", "importance", "message", "kind", "source", "speaker", "role"),
-    *("excluded", "status", FORMER, ERRATA, "valid_to"),
+    *("excluded", *DECIDING),
 )
 """The properties that those read. ``reader.RULES`` has the relationships."""
 

@@ -17,10 +17,11 @@ from memoradb.storage.view import Element
 
 from ..cache import note_reads
 from ..call import Call
-from ..documents.reader import OF_CHANGES, Documents, Stamp
+from ..documents.reader import Documents, Stamp
 from ..graph.membership import entries_of, source_in
 from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, EDITED_TO
+from .change_keys import DECIDING, OF_CHANGES
 from .conversation import Kind
 from .errata import ERRATA, NONE, errata_in
 from .former import CORRECTS, FORMER, Former, Secret, former_in
@@ -87,7 +88,7 @@ def changes(call: Call) -> tuple[Change, ...]:
     view = call.context.view
     documents = Documents(view)
     if isinstance(view, Recorder):
-        note_reads(view, ("status", FORMER, ERRATA, "valid_to"), slots_of(view.nodes_with_label("Memory")))
+        note_reads(view, DECIDING, slots_of(view.nodes_with_label("Memory")))
     if not (memories := documents.having("has_changed")) or not (
         memories := memories - view.nodes_with_label("Summary")
     ):

@@ -21,7 +21,7 @@ def test_one_sample_is_kept_whatever_the_lengths_of_vectors():
     with stored([Memory(1, "dog")]) as db:
         for words in range(1, 5):
             assert recall(db, "dog " * words, layer=layer).hits
-    assert {name for name, cache in layer.cache(Arrays).items() if cache._last} == {"sample", "changed"}
+    assert {name for name, cache in layer.cache(Arrays).items() if cache._last} == {"sample"}
 
 
 def test_selected_rows_are_counted():

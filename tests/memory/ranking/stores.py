@@ -50,6 +50,7 @@ def stored(memories: Sequence[Memory], db: Any = None, gone: Collection[int] = (
     if db is None:
         db = _OPENED.enter_context(memoradb.open(None))
         db.execute(SCHEMA[TEXT_INDEX])
+        db.backend.local().memory_layer()  # it fills the document index
     for text in WRITES:
         db.execute(text, {"rows": list(map(asdict, memories)), "gone": list(gone)})
     return db
@@ -77,4 +78,4 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     found = run_search(call, request, SINGLE_MEMORIES)
     hits = found.add_reasons(found.hits)
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in hits]
-    return replace(found, hits=hits, add_reasons=list)
+    return replace(found, hits=hits, add_reasons=list, documents=None)

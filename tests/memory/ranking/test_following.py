@@ -140,7 +140,7 @@ def test_a_recall_in_a_serializable_transaction_is_a_read(is_indexed):
     with stored([]) if is_indexed else memoradb.open(None) as db:
         for noted in (True, False):
             tx = db.begin()
-            call: Any = Call(cast(Any, SimpleNamespace(view=view_of(tx), caller=OWNER)), MemoryLayer())
+            call: Any = Call(cast(Any, SimpleNamespace(view=view_of(tx), caller=OWNER, options=None)), MemoryLayer())
             Corpus(call, None, ["active"], noted=noted)
             tx.execute("CREATE (:Decision)")
             db.execute("CREATE (:Memory {id: 'x', content: 'a ski trip'})")

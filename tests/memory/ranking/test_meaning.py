@@ -40,7 +40,7 @@ def db():
 
 
 def meaning_of(db: memoradb.Database) -> tuple[Corpus, Meaning]:
-    call: Any = Call(cast(Any, SimpleNamespace(view=db.storage.snapshot(), caller=OWNER)), MemoryLayer())
+    call: Any = Call(cast(Any, SimpleNamespace(view=db.storage.snapshot(), caller=OWNER, options=None)), MemoryLayer())
     corpus, vector = Corpus(call, None, CURRENT), questions.Questions(EMBEDDER).vector("a question")
     assert vector is not None
     return corpus, Meaning(corpus, vector, EMBEDDER.name, None)

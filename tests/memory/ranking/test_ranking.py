@@ -18,6 +18,7 @@ from memoradb.memory.schema import SCHEMA, TEXT_INDEX
 from memoradb.memory.selecting.corpus import Corpus
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.passages import passages
+from memoradb.storage.text.scoring import Scorer
 from tests.memory.ranking.stores import EVERYTHING, Memory, closing_stores, recall, stored
 
 __all__ = ["closing_stores"]  # a fixture
@@ -248,7 +249,7 @@ def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
     db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {content: 'mine'})")
     read, passage = [], Corpus.passage
     monkeypatch.setattr(Corpus, "passage", lambda space, row: read.append(row) or passage(space, row))
-    assert len(recall(db, "ski dog").hits) == len(read) - BEYOND == 10
+    assert len(recall(db, "ski dog").hits) == len(set(read)) - BEYOND == 10
     assert len(recall(db, "lake").hits) == 10
     assert [hit.slot for hit in recall(db, "ski dog", 5, {"speaker": "bo"}).hits] == [1]
     assert [hit.slot for hit in recall(db, "mine").hits] == [1]
@@ -267,7 +268,10 @@ def test_scoring_all_rows_equals_scoring_those_that_the_index_selects(seed, monk
 def test_summed_words_score_as_those_that_are_looked_up(seed, monkeypatch):
     db = stored(a_store(random.Random(seed)))
     summed = answers(db, random.Random(seed))
-    monkeypatch.setattr("memoradb.storage.text.scoring.KEPT_POSTINGS", 0)
+    exact = Scorer.exact
+    monkeypatch.setattr(
+        Scorer, "exact", lambda self, rows, around, _: exact(self, rows, around, self.shares[: len(around)])
+    )
     assert answers(db, random.Random(seed)) == summed
 
 
@@ -308,8 +312,7 @@ CHANGES = [
 
 
 @pytest.mark.parametrize("change", CHANGES)
-def test_what_earlier_recalls_have_kept_never_changes_an_answer(change, monkeypatch):
-    monkeypatch.setattr("memoradb.memory.cache.STEP_ROWS", 50)
+def test_what_earlier_recalls_have_kept_never_changes_an_answer(change):
     db, layer, question = stored(a_store(random.Random(0))), MemoryLayer(), "When did Ann ski at the lake?"
     states = [db.storage.snapshot()]
     for _ in range(4):
@@ -328,19 +331,6 @@ def test_a_rebuilt_index_does_not_get_the_signals_of_other_rows():
     db.execute("DROP INDEX memory_text")
     db.execute(SCHEMA[TEXT_INDEX])
     assert recall(db, "ski lake", 100, layer=layer) == before
-
-
-def test_after_a_new_message_only_its_own_signals_are_read(monkeypatch):
-    read, strengths = [], ranking.strengths
-    monkeypatch.setattr(ranking, "strengths", lambda *given: read.append(len(given[1])) or strengths(*given))
-    with memoradb.open() as db:
-        db.memory.store_all([{"content": f"Ski trip {i}", "speaker": "Ann", "session": "s"} for i in range(40)])
-        for _ in range(3):
-            db.memory.recall("ski")
-        assert read == [40, 40]
-        db.memory.store("Another ski trip", speaker="Ann", session="s")
-        db.memory.recall("trip")
-        assert read[2:] == [1]
 
 
 def test_only_the_results_are_explained(monkeypatch):

@@ -38,7 +38,11 @@ def test_results_are_the_same_without_the_shortcuts(monkeypatch):
 @pytest.mark.parametrize("count", [0, 200])
 def test_shared_weights_do_not_depend_on_the_size_of_the_store(size, count):
     chance = np.random.default_rng(0)
-    cells, terms, weights = chance.integers(size - 50, size, count), chance.integers(0, 9, count), chance.random(9)
-    found, sums = likeness._summed(cells, terms, weights, size)
+    cells, terms, weights = (
+        chance.integers(size - 50, size, count),
+        np.sort(chance.integers(0, 9, count)),
+        chance.random(9),
+    )
+    found, sums = likeness._summed(cells, np.bincount(terms, minlength=9).tolist(), weights, size)
     assert found.tolist() == sorted(set(cells.tolist()))
     assert sums.tolist() == pytest.approx([weights[terms[cells == cell]].sum() for cell in found])
