@@ -8,10 +8,11 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.calendar import SECOND_NS
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, StringColumn, TypedColumn
 from memoradb.core.columns import Kind as ColumnKind
 from memoradb.core.pieces import paced
-from memoradb.core.temporal import DAY_NS, DateTime
+from memoradb.core.temporal import DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Direction, Element, GraphView
 
@@ -143,7 +144,8 @@ def days_of(view: GraphView, slots: IntArray, key: str = "at") -> FloatArray:
         return days if times.mask is None else np.where(times.mask, np.nan, days)
     if (nulls := times.nulls()) is not None and nulls.all():
         return np.full(len(slots), np.nan)
-    return np.array([at.utc_ns() / DAY_NS if type(at) is DateTime else np.nan for at in paced(times.values())])
+    each = (divmod(at.utc_ns(), SECOND_NS) if type(at) is DateTime else (np.nan, 0) for at in paced(times.values()))
+    return np.array([(seconds + ns / 1e9) / 86_400 for seconds, ns in each])  # rounded as above
 
 
 def renewed_days(view: GraphView, slots: IntArray) -> FloatArray:
@@ -152,7 +154,7 @@ def renewed_days(view: GraphView, slots: IntArray) -> FloatArray:
 
 
 def _renewed(view: GraphView, slots: IntArray, said: FloatArray) -> FloatArray:
-    renewed = np.fmax(said, days_of(view, slots, "checked_at"))
-    if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
+    renewed = np.fmax(said, days_of(view, slots, "checked_at") if "checked_at" in view.property_keys() else np.nan)
+    if "FROM" in view.relationship_types() and len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
         np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node))
     return renewed
