@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import ChainMap
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Hashable, Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -65,6 +65,16 @@ class Call:
         """What that session learns of each memory that the answer gives or withdraws."""
         self.recorded: dict[str, Any] = {}
         """Inputs as they are to be recorded, where that differs from how they came."""
+        self.shared: dict[Hashable, Any] | None = None
+        """The results of ``once`` while an operation runs that only reads. They may refer to this call."""
+
+    def once[T](self, make: Callable[..., T], *arguments: Hashable) -> T:
+        """Return ``make(self, *arguments)``. The steps of an operation that only reads share one result."""
+        if (shared := self.unguarded.shared) is None:
+            return make(self, *arguments)
+        if (key := (make, self, *arguments)) not in shared:
+            shared[key] = make(self, *arguments)
+        return shared[key]
 
     @property
     def guarded(self) -> Call:

@@ -9,16 +9,17 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
-from functools import lru_cache
-from itertools import chain, islice
+from itertools import islice
 from math import fsum
 from typing import Final, NamedTuple, TypeAlias
 
 import numpy as np
 
+from memoradb.storage.text.analysis import TokenCache, looked_up
 from memoradb.storage.text.analyzer import analyzer
+from memoradb.storage.text.stemming import _ENGLISH
 from memoradb.storage.text.tokens import fold, normalized, tokens
 from memoradb.storage.text.unspaced import UNSPACED
 
@@ -56,8 +57,9 @@ _ALIKE: Final = 0.35
 _TYPO_RATIO: Final = 0.9
 """From this likeness, two words differ by a typo: "databse" has 0.93, and "tuesday" for "thursday" 0.8."""
 
+_NO_TERMS: Final[Terms] = frozenset()
 _ANALYZER: Final = analyzer("conversation")
-_THOUSANDS: Final = re.compile(r"(?<=\d)[,.'](?=\d{3}(?!\d))")
+_THOUSANDS: Final = re.compile(r"[,.'](?<=\d.)(?=\d{3}(?!\d))")  # with the sign first, `re` skips to it
 _NUMBER: Final = re.compile(r"v?0*(\d+)(?:st|nd|rd|th|(k)|([^\W\d]*))", re.IGNORECASE)
 _QUANTITY: Final = re.compile(r"(?<!\d)(\d+)[ -]?([^\W\d]+)")
 _NUMERALS: Final = {
@@ -79,15 +81,14 @@ def terms_in(text: str) -> Terms:
     return frozenset(ordered_terms(text))
 
 
-def ordered_terms(text: str) -> tuple[str, ...]:
+def ordered_terms(text: str) -> list[str]:
     """Return the same terms as they follow each other, with repetitions."""
     text = without_marks(text)
     if not text.isascii():  # hiragana mostly spell grammar, and a run of katakana is one word
         text = _KATAKANA.sub(r" \g<0> ", UNSPACED.sub(r" \g<0> ", _HIRAGANA.sub(" ", normalized(text))))
-    return tuple(chain.from_iterable(map(_terms_of, tokens(_THOUSANDS.sub("", text)))))
+    return looked_up(_TERMS, tokens(_THOUSANDS.sub("", text)))
 
 
-@lru_cache(maxsize=32_768)
 def _terms_of(token: str) -> tuple[str, ...]:
     if number := _NUMBER.fullmatch(token):
         return number[1] + ("000" if number[2] else ""), *_ANALYZER.phrase(number[3] or "")
@@ -102,7 +103,37 @@ def _terms_of(token: str) -> tuple[str, ...]:
     return tuple(term for term in _ANALYZER.phrase(token)[:1] if term not in FILLER_TERMS)
 
 
+_TERMS: Final = TokenCache(_terms_of)
 _ASSENT: Final = terms_in("noted understood stored saved notiert verstanden gemerkt 了解 承知")
+
+
+class TermFinder:
+    """Finds a few terms in texts by their spelling, which is ten times faster than analysing the texts."""
+
+    def __init__(self, terms: Iterable[str]) -> None:
+        self._terms = defaultdict[str, set[str]](set)
+        for term in terms:
+            for sign in _signs_of(term):
+                self._terms[sign].add(term)
+
+    def find(self, text: str) -> Terms:
+        """Return all of the terms that a sentence of a text has, and perhaps some others."""
+        if not text.isascii():
+            return _NO_TERMS.union(*(said for said, _ in sentences_in(text, _NO_TERMS)))
+        return _NO_TERMS.union(*map(self._terms.__getitem__, filter(text.lower().__contains__, self._terms)))
+
+
+def _signs_of(term: str) -> list[str]:
+    """Return strings of which each ASCII text with a term has one, in lower case.
+
+    >>> _signs_of("parti"), _signs_of("buy"), _signs_of("12000"), _signs_of("2")
+    (['part'], ['bu', 'bought'], ['1'], ['2', 'two', 'zwei'])
+    """
+    if digits := [sign for sign in term if sign.isdigit()]:  # the rest may be written as in "12,000" or "12k"
+        return [digits[0], *(word for word, number in _NUMERALS.items() if number == term)]
+    # The stemmer only cuts a word short, except that it exchanges "y" and "i" at the end.
+    beginning = term[:-1] if term.endswith(("y", "i")) else term
+    return [beginning, *(form for form in _ENGLISH if term in _TERMS[form])]
 
 
 def sentences_in(text: str, asked: Terms) -> Iterator[tuple[Terms, Terms]]:
@@ -154,7 +185,7 @@ class Rarity(dict[str, float]):
     def __missing__(self, term: str) -> float:
         if (weight := self._weights.get(term)) is None:
             if (documents := self._counted.get(term)) is None:
-                documents = self._corpus.index.postings([term])[0].documents
+                documents = self._corpus.index.documents([term]).item()
             weight = self._weights[term] = float(self._corpus.rarity(max(1, documents)))
         self[term] = COMMON_WEIGHT * weight if term in COMMON_TERMS else weight
         return self[term]
@@ -200,6 +231,18 @@ class Claim(NamedTuple):
         """Return whether some terms have a number of the value, or half of its words."""
         shared = self.value & said
         return bool(shared) and (2 * len(shared) >= len(self.value) or any(map(_is_long_number, shared)))
+
+    def may_be_in(self, said: Terms, rarity: Callable[[], Rarity], *, is_spoken: bool) -> bool:
+        """Return False if no sentence with some or all of these terms repeats the claim, whatever is around it."""
+        shared = self.terms & said
+        if self.is_removed or not self.value or not shared:
+            return bool(shared)
+        subject = shared - self.value
+        if not is_spoken:
+            return self.has_value(shared) and (bool(subject) or self.value == self.terms)
+        if self.has_value(shared) or 2 * len(subject) >= len(self.terms) - len(self.value):
+            return True
+        return any(map(_is_distinctive, subject)) and rarity().has_rare(subject)
 
     def is_put_right(self, said: Terms) -> bool:
         """Return whether some terms have the new value, and not the old one."""

@@ -24,11 +24,12 @@ from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call
+from ..documents.fields import Properties
 from ..graph.membership import entries_of, source_in
 from ..graph.projects import names_at
 from ..local_time import local
 from ..model.access import Audience
-from ..model.changed import Change, changes, may_need_corrections, with_metadata
+from ..model.changed import Change, changes, with_metadata
 from ..model.conversation import FOREIGN_SOURCES, RETRACTED, STORED
 from ..model.errata import ELSEWHERE, ERRATA, Repetition, errata_at, former_at, is_denied_at
 from ..model.former import Secret, has_secret, secrets_taken_out
@@ -51,6 +52,7 @@ from .claims import (
     Claim,
     ClaimIndex,
     Rarity,
+    TermFinder,
     Terms,
     claim_of,
     is_part_quoted,
@@ -64,6 +66,8 @@ NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
 _NODE: Final = Element.NODE
 _EVIDENCE_MAX: Final = 3
 """Changed sources that are quoted for one stale memory. ``why`` lists all."""
+FEW_MAX: Final = 16
+"""The changes, and the claims, up to which testing a text against each is faster than looking its memory up."""
 
 
 class Correction(NamedTuple):
@@ -98,6 +102,9 @@ class Checked(NamedTuple):
     """Whether it has a secret that was taken out, or a stored mark whose correction cannot be shown."""
     repeated: tuple[Correction, ...] = ()
     """The corrections of the claims that it seems to state. With the others, it only shares a subject."""
+
+
+_UNAFFECTED: Final = Checked()
 
 
 class _Match(NamedTuple):
@@ -165,6 +172,7 @@ class _Claims:
 
     def __init__(self, call: Call, changed: tuple[Change, ...], earlier: _Claims | None) -> None:
         self.changes, self.by_slot = changed, {change.slot: change for change in changed}
+        self.ids = {change.id for change in changed}
         self.stamp = hash(changed)
         self.secrets = {secret for change in changed for secret in change.secrets}
         self.analysed: dict[tuple[str, str], Claim | None] = {}
@@ -189,7 +197,11 @@ class _Claims:
                         _Indexed(change, claim, is_former=old != change.content)
                     )
         self.indexes = {place: ClaimIndex([entry.claim for entry in own]) for place, own in self.claims.items()}
-        self.has_former = any(entry.is_former for own in self.claims.values() for entry in own)
+        entries = [entry for own in self.claims.values() for entry in own]
+        self.has_former = any(entry.is_former for entry in entries)
+        self.finder: TermFinder | None = None
+        if max(len(changed), len(entries)) <= FEW_MAX:
+            self.finder = TermFinder({term for entry in entries for term in entry.claim.terms})
 
 
 class _Cached:
@@ -218,30 +230,70 @@ class Corrector:
         if claims is None or claims.changes is not changed:
             claims = cached.claims = _Claims(call, changed, claims)
         self._claims = claims
-        self.has_changes = bool(changed) or may_need_corrections(call)
         self._has_errata = ERRATA in self._view.property_keys()
+        self.has_changes = bool(changed) or self._has_errata
         self.stamp = claims.stamp
         """Differs after any correction, replacement or removal."""
-        self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
-        self._marks = [type for type in (REPEATS, STATED) if type in self._view.relationship_types()]
-        self._has_citations = "BASED_ON" in self._view.relationship_types()
+        self._question = question if changed and question and len(question) <= SHORT_MAX else ""
+        types = self._view.relationship_types()
+        self._marks = [*filter(types.__contains__, (REPEATS, STATED))]
+        self._citations = ["BASED_ON"] if "BASED_ON" in types else []
         self._selected = with_metadata(call.unguarded, claims.by_slot, metadata) if metadata and changed else None
         self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
         self._checked: dict[tuple[str, str], Checked] = {}
         self._restated: dict[tuple[int, str, str], bool] = {}
         self._corrections: dict[int, Correction | None] = {}
-        self._metadata, self._stale = metadata, StaleIndex(call)
+        self._metadata = metadata
         self._sources: dict[int, Correction | None] = {}
         self._evidence: dict[str, list[Correction] | None] = {}
-        self.has_work = self.has_changes or self._stale.has_links
+
+    @classmethod
+    def shared(cls, call: Call, question: str | None, metadata: Any) -> Corrector:
+        """Return one corrector for a search and for its results, so that no text is checked twice."""
+        return cls(call, question, metadata=metadata) if metadata else call.once(cls, question)
+
+    @property
+    def has_work(self) -> bool:
         """Whether any text may need a correction or the mark of a stale memory."""
+        return self.has_changes or self._stale.has_links
+
+    @cached_property
+    def _stale(self) -> StaleIndex:
+        return StaleIndex(self._call)
+
+    @cached_property
+    def _asked(self) -> Terms:
+        return terms_in(self._question)
 
     def check(self, id: str, text: str) -> Checked:
         """Check all or a part of a memory's text."""
-        if (id, text) not in self._checked:
-            slot = slot_of(self._view, id) if self.has_changes else -1
-            self._checked[id, text] = self._check(slot, text) if slot >= 0 else Checked()
-        return self._checked[id, text]
+        if (found := self._checked.get((id, text))) is None:
+            slot = slot_of(self._view, id) if self.has_changes and self._may_be_affected(id, text) else -1
+            found = self._checked[id, text] = self._check(slot, text) if slot >= 0 else _UNAFFECTED
+        return found
+
+    def _may_be_affected(self, id: str, text: str) -> bool:
+        """Return False if ``_check`` would find nothing, as for most texts. This reads nothing of their memories."""
+        claims = self._claims
+        if claims.finder is None or claims.secrets or self._has_errata or id in self._linked_ids:
+            return True
+        if not (said := claims.finder.find(text)):
+            return False
+        for (space, _), own in claims.claims.items():
+            for entry in own:
+                if entry.claim.may_be_in(said, partial(self._rarity, space), is_spoken=True):
+                    return True
+        return False
+
+    @cached_property
+    def _linked_ids(self) -> Collection[object]:
+        """The ids of the memories that are marked as repeating a changed one, or that it cites."""
+        ids = set[object]()
+        for types, direction in ((self._marks, Direction.IN), (self._citations, Direction.OUT)):
+            if types:
+                ends = self._view.expand(np.array(list(self._claims.by_slot)), types, direction).node
+                ids.update(Properties(self._view, ends.tolist()).texts("id"))
+        return ids
 
     def changed_evidence(self, id: str) -> list[Correction] | None:
         """Return None unless a memory is stale, and else those of its changed sources that the reader may be given."""
@@ -291,8 +343,9 @@ class Corrector:
     def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
         """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
         found = self.check(id, text)
-        is_history = all(correction.changed.kind == "replaced" for correction in found.repeated)
-        return found.is_denied or (found.is_bare and (only_current or not is_history))
+        if found.is_denied or not found.is_bare:
+            return found.is_denied
+        return only_current or any(correction.changed.kind != "replaced" for correction in found.repeated)
 
     def admits(self, corpus: Corpus, rows: IntArray, *, only_current: bool = False) -> BoolArray:
         """Return a mask of the passages that do not stay out. It reads each of them, so narrow first."""
@@ -316,7 +369,7 @@ class Corrector:
 
     def corrected_on(self, id: str) -> str:
         """Return the day on which a current memory was last corrected, or an empty text."""
-        change = self._claims.by_slot.get(slot_of(self._view, id))
+        change = self._claims.by_slot.get(slot_of(self._view, id)) if id in self._claims.ids else None
         return self.day_of(change) if change and change.kind == "corrected" else ""
 
     def _check(self, slot: int, text: str) -> Checked:
@@ -324,11 +377,13 @@ class Corrector:
         if self.is_denied(slot):
             return Checked(is_denied=True)
         if own and own.kind != "corrected":  # it was asked for, and its status tells
-            return Checked()
+            return _UNAFFECTED
         is_spoken = bool(self._item(slot, "speaker") or self._item(slot, "role"))
         marked = self._linked(slot, self._marks, Direction.OUT)
-        citing = self._linked(slot, ["BASED_ON"], Direction.IN) if is_spoken and self._has_citations else []
+        citing = self._linked(slot, self._citations, Direction.IN) if is_spoken else []
         matches = [*self._recorded_matches(slot, text), *self._matches(slot, text, is_spoken)]
+        if not (marked or citing or matches or self._has_errata):
+            return _UNAFFECTED
         found: dict[str, Correction] = {}
         stated = [*marked, *(match.change for match in matches if match.is_stated), *citing]
         foreign = {match.change.slot for match in matches if self._is_foreign(match.change, slot)}
@@ -458,12 +513,13 @@ class Corrector:
         for place, index in self._claims.indexes.items():
             if not concerns(*place):
                 continue
-            claims = self._claims.claims[place]
+            claims, rarity = self._claims.claims[place], partial(self._rarity, place[0])
             for said, asked in sentences_in(text, self._asked):
-                if not (candidates := index.candidates(said, partial(self._is_selected, claims))):
+                candidates = index.candidates(said, partial(self._is_selected, claims))
+                possible = [one for one in candidates if claims[one].claim.may_be_in(said, rarity, is_spoken=is_spoken)]
+                if not possible:
                     continue  # as for most texts, whose turns are then not read
                 prompt, answer = self._turn_terms(slot, text, is_spoken)
-                _, rarity = self._corpus(place[0])
                 explained: set[str] = set()
                 for number in candidates:
                     change, claim, is_former = claims[number]
@@ -476,9 +532,9 @@ class Corrector:
                     # The corrected memory, or a question that got the new value, needs no line on a look-alike either.
                     if change.slot == slot or (answer and claim.is_put_right(said | answer)):
                         explained |= shared
-                    elif not shared <= explained:
+                    elif number in possible and not shared <= explained:
                         sentence = _Sentence(slot, text, said, around, prompt, is_spoken)
-                        match = self._match(claims[number], sentence, rarity)
+                        match = self._match(claims[number], sentence, rarity())
                         if match is None or shared <= self._heading_terms(change):
                             continue  # every other item of that section has the heading's words too
                         if change.content and self._is_private(change):
@@ -587,7 +643,7 @@ class Corrector:
         """Return whether a memory has such a secret, or was denied to models in the store that exported it."""
         if self._has_errata and is_denied_at(self._view, slot):
             return True
-        return self.has_removed_secret(str(self._item(slot, "content")))
+        return bool(self._claims.secrets) and self.has_removed_secret(str(self._item(slot, "content")))
 
     def is_shown(self, slot: int) -> bool:
         """Return whether the reader may be given a memory that it has not asked for."""
@@ -623,6 +679,9 @@ class Corrector:
             corpus = Corpus(self._call, space, CURRENT, noted=False)
             self._corpora[space] = corpus, Rarity(corpus)
         return self._corpora[space]
+
+    def _rarity(self, space: str) -> Rarity:
+        return self._corpus(space)[1]
 
     def day_of(self, change: Change) -> str:
         """Return the day of a change, or an empty text if that is not known."""

@@ -83,7 +83,10 @@ class _Known:
 
 def changes(call: Call) -> tuple[Change, ...]:
     """Return the changes in the spaces that the caller may read. It is the same object as long as they are the same."""
-    call = call.unguarded
+    return call.unguarded.once(_list_changes)
+
+
+def _list_changes(call: Call) -> tuple[Change, ...]:
     view = call.context.view
     documents = Documents(view)
     if isinstance(view, Recorder):
@@ -92,21 +95,23 @@ def changes(call: Call) -> tuple[Change, ...]:
         memories := memories - view.nodes_with_label("Summary")
     ):
         return ()
-    slots, known = slots_of(memories), call.state.cache(_Known)
     if isinstance(view, Recorder):
-        note_reads(view, OF_CHANGES, slots)
-    last, lapsed = known.last, may_lapse(view) and would_lapse(call, slots).tobytes()
+        note_reads(view, OF_CHANGES, slots_of(memories))
+    known, stamp = call.state.cache(_Known), documents.stamp
+    last, lapsed = known.last, may_lapse(view) and would_lapse(call, slots_of(memories)).tobytes()
     if last.memories == memories and last.lapsed == lapsed and documents.are_as_at(last.stamp, memories):
-        known.last = last._replace(stamp=documents.stamp)  # the index remembers only recent commits
+        if stamp != last.stamp:  # the index remembers only recent commits
+            known.last = _Listed(stamp, memories, lapsed, last.changes)
         return last.changes
+    slots = slots_of(memories)
     columns = [view.property(Element.NODE, slots, key).values() for key in OF_CHANGES]
     found: list[Change] = []
     for slot, *values in zip(slots.tolist(), *columns, strict=True):
         if change := _change(slot, dict(zip(OF_CHANGES, values, strict=True)), call.context.now_ns):
             found.append(change)
     result = last.changes if tuple(found) == last.changes else tuple(found)
-    if documents.stamp is not None:
-        known.last = _Listed(documents.stamp, memories, lapsed, result)
+    if stamp is not None:
+        known.last = _Listed(stamp, memories, lapsed, result)
     return result
 
 

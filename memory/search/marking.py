@@ -35,7 +35,7 @@ def correct_results(
         quoting = [result for result in _find_quoting(results) if call.is_by_model or hasattr(result, "repeats")]
     if not quoting or not may_need_corrections(call):
         return []
-    corrector = Corrector(call, question, metadata=metadata)
+    corrector = Corrector.shared(call, question, metadata)
     successors: list[tuple[str, str]] = []
     for result in quoting:
         field = _find_text_field(result)
@@ -126,4 +126,7 @@ def _find_quoting(results: Any) -> Iterator[Any]:
 
 
 def _find_text_field(result: Struct) -> str:
-    return next((name for name in ("content", "text", "fact") if isinstance(getattr(result, name, None), str)), "")
+    for name in ("content", "text", "fact"):
+        if isinstance(getattr(result, name, None), str):
+            return name
+    return ""

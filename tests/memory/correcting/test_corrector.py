@@ -1,9 +1,17 @@
 """A corrected claim is marked wherever it is quoted, and its new text is given only where its memory applies."""
 
+import random
+
 import pytest
 
 import memoradb
+from memoradb.memory.call import Call
+from memoradb.memory.correcting.claims import Claim, TermFinder, sentences_in
+from memoradb.memory.correcting.corrector import Checked, Corrector
 from memoradb.memory.model.reach import Extent, Reach
+from memoradb.memory.text.everyday import COMMON
+from memoradb.memql.options import Options
+from memoradb.memql.procedures.registry import make_procedure
 from tests.memory.correcting.claims import CLAIM, QUESTION, SAID, corrected, lines, remind, say
 
 SHOP = "example.org/shop"
@@ -88,3 +96,40 @@ def test_two_texts_share_nothing_by_their_masks(db, other, how):
 def test_a_mask_in_a_question_finds_nothing(db):
     db.memory.store("The printer password is plumtree88")
     assert not db.memory.recall("Deploy with [secret]")
+
+
+WORDS = """buy bought Buying party parties flies fly family tried go went use uses like year the staging Priya myPriya \
+12,000 12k 12000 007 two zwei 2nd 16mg mg v2 port-5544 [secret] isn't café 木曜 . ! \n""".split(" ")
+
+
+def sentence(chance, size):
+    return " ".join(chance.choices(WORDS, k=chance.randint(1, size)))
+
+
+def test_the_term_finder_misses_no_term_of_a_text():
+    chance = random.Random(1)
+    for text in [*WORDS, *COMMON.split(), *(sentence(chance, 50) for _ in range(100))]:
+        for said, _ in sentences_in(text, frozenset()):
+            assert TermFinder(said).find(text) >= said, text
+
+
+def test_the_texts_that_are_ruled_out_early_need_no_correction(db, monkeypatch):
+    chance = random.Random(1)
+    texts = [sentence(chance, chance.choice((4, 8, 50))) + " ok" for _ in range(80)]
+    items = [{"content": text, "speaker": chance.choice(("Bo", None)), "session": "chat"} for text in texts]
+    ids = [stored.id for stored in db.memory.store_all(items)]
+    for _ in range(3):
+        subject = sentence(chance, 4)
+        id = db.memory.store(f"{subject} {sentence(chance, 2)}", based_on=chance.sample(ids, 2)).id
+        db.memory.update(id, f"{subject} elsewhere")
+    db.memory.forget(db.memory.store("Priya likes tea").id, "retract")
+
+    def checked():
+        with db.query_engine.context_of(make_procedure("test", (), (), list), Options()) as context:
+            call = Call(context, db.backend.local().memory_layer())
+            return list(map(Corrector(call, "Where is staging?").check, ids, texts))
+
+    quick = checked()
+    monkeypatch.setattr(Corrector, "_may_be_affected", lambda *_: True)
+    monkeypatch.setattr(Claim, "may_be_in", lambda *_, **__: True)
+    assert quick == checked() and 10 < quick.count(Checked()) < 70
