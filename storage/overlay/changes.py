@@ -78,6 +78,10 @@ class RelationshipChunk(msgspec.Struct, frozen=True):
         return (self.type,)
 
 
+_FIRST_ID: Final = attrgetter("first_id")
+_SCANNED_MAX: Final = 16
+"""The chunks up to which looking at each is faster than indexing their keys."""
+
 K = TypeVar("K")
 V = TypeVar("V")
 
@@ -149,6 +153,15 @@ class Chunks[C: _Chunk](Struct):
         """Return the slots of the chunks that have a column for ``key``. Do not modify the result."""
         return self.by_key().get(key, _NONE)
 
+    def may_have_key(self, key: str) -> bool:
+        """Return False if there are few chunks, and none has a column for ``key``. This spares ``by_key``."""
+        if len(self.items) > _SCANNED_MAX:
+            return True
+        for chunk in self.items:  # noqa: SIM110 - a generator would cost more than the test
+            if key in chunk.properties:
+                return True
+        return False
+
     def _note_keys(self, chunk: C) -> None:
         for key in chunk.properties:
             self._keyed.setdefault(key, BitMap()).add_range(chunk.start, chunk.start + chunk.count)
@@ -173,6 +186,15 @@ class Chunks[C: _Chunk](Struct):
         firsts = np.array([chunk.first_id for chunk in self.items], np.int64)
         place = np.searchsorted(starts, slots, "right") - 1
         return firsts.take(place) + slots - starts.take(place)
+
+    def slot_of(self, identity: int) -> int:
+        """Return the slot of the new element with an id, or -1."""
+        place = bisect.bisect_right(self.items, identity, key=_FIRST_ID) - 1
+        if place < 0:
+            return -1
+        chunk = self.items[place]
+        offset = identity - chunk.first_id
+        return chunk.start + offset if offset < chunk.count else -1
 
     def slots_of(self, ids: IntArray, otherwise: IntArray) -> IntArray:
         """Map ids of new elements to slots, using ``otherwise`` for the rest. Chunks are in id order."""
@@ -257,6 +279,14 @@ class Changes:
         if patched is None:
             patched = self._patched[element, key] = BitMap(patches)
         return patched | written
+
+    def has_written(self, key: str) -> bool:
+        """Return whether this transaction may have written a property of an element that it has not deleted."""
+        for element, chunks in ((Element.NODE, self.nodes), (Element.RELATIONSHIP, self.relationships)):
+            is_possible = chunks.may_have_key(key) or (self.patches and (element, key) in self.patches)
+            if is_possible and not self.written(element, key).issubset(self.dead[element]):
+                return True
+        return False
 
     @property
     def dead_nodes(self) -> BitMap:

@@ -146,10 +146,7 @@ class OverlayView(TextSearches, VectorSearches):
             patched_keys = [key for _, key in changes.patches]
             return chain(stored, changes.nodes.by_key(), changes.relationships.by_key(), patched_keys)
 
-        def is_written(key: str) -> bool:
-            return any(not changes.written(element, key).issubset(dead) for element, dead in changes.dead.items())
-
-        return Names(candidates, lambda key: key in stored or is_written(key))
+        return Names(candidates, lambda key: key in stored or changes.has_written(key))
 
     # --- nodes
 
@@ -199,6 +196,8 @@ class OverlayView(TextSearches, VectorSearches):
 
     def node_labels(self, slot: int) -> tuple[str, ...]:
         own = slot >= self.changes.nodes.base
+        if not (own or self.changes.labels_added or self.changes.labels_removed):
+            return self.base.node_labels(slot)
         names = list(self.changes.nodes.at(slot).labels if own else self.base.node_labels(slot))
         names += [n for n, nodes in self.changes.labels_added.items() if slot in nodes and n not in names]
         kept = [n for n in names if slot not in self.changes.labels_removed.get(n, _NONE)]
@@ -602,7 +601,10 @@ class OverlayView(TextSearches, VectorSearches):
         return ids
 
     def slot_of_id(self, element: Element, identity: int) -> int:
-        return self.slots_of_ids(element, np.array([identity], np.int64)).item(0)
+        slot = self.changes.chunks(element).slot_of(identity)
+        if slot < 0:
+            slot = self.base.slot_of_id(element, identity)
+        return -1 if slot < 0 or slot in self.changes.dead[element] else slot
 
     def slots_of_ids(self, element: Element, ids: IntArray) -> IntArray:
         slots = self.changes.chunks(element).slots_of(ids, self.base.slots_of_ids(element, ids))
