@@ -116,7 +116,15 @@ _FORMS: Final = (
     rf"(?P<the>the )?(?P<side>last|past|this|next|coming) (?:(?P<span>{_ANY_COUNT}|few) )?"
     rf"(?P<unit>weekend|{_ANY_UNIT})s?(?! of\b)",
 )
-_DATE: Final = lazy_pattern(rf"\b(?:{'|'.join(_FORMS)})\b")
+_OPENINGS: Final = (
+    *(name[:3] for name in (*MONTHS, *WEEKDAYS)),
+    *_NEAR,
+    *(f"{word} " for word in (*_COUNTS, "every", "each", "on", "by", "past", "coming")),
+    *"in during since until last this next early late mid".split(),
+    "the [lptnc]",
+)
+"""Each of ``_FORMS`` begins with a digit or with one of these. Testing that first makes the search much faster."""
+_DATE: Final = lazy_pattern(rf"\b(?=\d|(?=[a-z])(?:{'|'.join(_OPENINGS)}))(?:{'|'.join(_FORMS)})\b")
 _YEAR_APART: Final = lazy_pattern(
     rf"\b(?:(?<!the )(?P<side>last|this|next) year(?!')|(?P<ago>{_ANY_COUNT}) years? ago|in (?P<year>[12]\d{{3}}))\b"
 )
@@ -136,9 +144,9 @@ def mentions(
     lowered, words = _lowered(text)
     matches = _matches(text, lowered, words, is_question=years is not None)
     readings = [_days(match, today, years, is_input) for match in matches]
-    if years is None:
+    if years is None and len(matches) > 1:
         _align_ranges(matches, readings, today)
-    elif len(matches) == 2 and all(readings) and (span := _between(matches, readings, today, years)):
+    elif years and len(matches) == 2 and all(readings) and (span := _between(matches, readings, today, years)):
         yield span
         return
     for match, found in zip(matches, readings, strict=True):

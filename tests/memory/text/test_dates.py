@@ -1,5 +1,8 @@
 """The days that texts refer to, and questions about them."""
 
+import random
+import re
+
 import pytest
 
 import memoradb
@@ -7,6 +10,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.text import dates
 from memoradb.memory.text.dates import date_of, day_of, referred
 
 WEST = "America/Los_Angeles"
@@ -235,3 +239,14 @@ def test_an_input_without_a_year_is_refused_unless_it_has_just_passed(given):
         assert db.memory.recent(since="December 20") == db.memory.recent(since="this weekend") == []
         with pytest.raises(ArgumentError, match="may be past or to come"):
             db.memory.recent(since=given)
+
+
+def test_the_openings_of_dates_cover_all_their_forms():
+    forms = "|".join(dates._FORMS)
+    plain, chance = re.compile(rf"\b(?:{forms})\b"), random.Random(1)
+    words = sorted({*re.findall(r"(?<![<\\\w])[a-z]+", forms), "3", "3rd", "2023", "2023-06-03"})
+    ends = ("", "june", "-may", "friday", "week", "days ago", "next week", "past week", "coming week", "3 days")
+    texts = [f"{word} {end}".replace(" -", "-") for word in words for end in ends]
+    text = ". ".join([*texts, *dates._NEAR, "a couple of days ago", *chance.choices(words, k=1_000)])
+    for each in (text, text.replace(".", "")):
+        assert [one.span() for one in dates._DATE.finditer(each)] == [one.span() for one in plain.finditer(each)]
