@@ -53,11 +53,13 @@ ORDINARY_MAX: Final = 1 << 16
 _UNKNOWN: Final = "-"
 """In a log, the place of a reply that another store was given."""
 
-_INDEX: Final = "CREATE INDEX memory_message_log IF NOT EXISTS FOR (l:MessageLog) ON (l.id)"
-_READ: Final = "MATCH (l:MessageLog {id: $id}) RETURN l.digests ORDER BY l.page"
+_INDEX_NAME: Final = "memory_message_log"
+_INDEX: Final = f"CREATE INDEX {_INDEX_NAME} IF NOT EXISTS FOR (l:MessageLog) ON (l.id)"
+_READ: Final = "MATCH (l:MessageLog {id: $id}) RETURN l.digests, l.page, id(l) ORDER BY l.page"
 _KNOWN: Final = "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m.id"
 _WRITE: Final = """\
 UNWIND $pages AS page MERGE (l:MessageLog {id: $id, page: page[0]}) SET l.digests = page[1], l.space = $space"""
+_REWRITE: Final = "MATCH (l) WHERE id(l) = $node SET l.digests = $digests, l.space = $space"
 
 
 class _Ordinary(dict[int, str]):
@@ -92,7 +94,7 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     spoken, passed, positions, whole, lines = _examine(call, messages, log, redaction)
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
-    stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
+    stored = " ".join(str(digests) for digests, _, _ in pages).split() or list(erased.positions(source_of(log)))
     earlier = {place: _digest_of(log, spoken[place][0]) for place in whole}
     _recognise_earlier(log, stored, passed, [message for message, _, _ in spoken], earlier)
 
@@ -146,14 +148,25 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     if old and not (items or pages):  # without a session, nothing would ever delete the log
         return added
     stored += map(passed.__getitem__, places)
-    call.rows(_INDEX)
-    call.rows(
-        _WRITE,
-        id=log,
-        space=space,
-        pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)],
-    )
+    changed = {start // PAGE: " ".join(stored[start : start + PAGE]) for start in range(first, len(stored), PAGE)}
+    _write_log(call, log, space, changed, pages)
     return added
+
+
+def _write_log(call: Call, log: str, space: str | None, changed: Mapping[int, str], pages: Sequence[Any]) -> None:
+    """Write the digests of some pages by their numbers. ``pages`` are the rows of ``_READ``."""
+    if _INDEX_NAME not in [index.name for index in call.context.view.indexes()]:
+        call.rows(_INDEX)
+    new: list[Any] = []
+    for number, digests in changed.items():
+        # After the writes of the messages, MERGE would first build an index of the transaction's own nodes.
+        nodes = [node for _, page, node in pages if page == number]
+        for node in nodes:
+            call.rows(_REWRITE, node=node, digests=digests, space=space)
+        if not nodes:
+            new.append([number, digests])
+    if new:
+        call.rows(_WRITE, id=log, space=space, pages=new)
 
 
 def _examine(call: Call, messages: Sequence[Said], log: str, redaction: Redaction) -> _Examined:
