@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import struct
+from collections import deque
 from collections.abc import Iterable
 from typing import Final
 
@@ -37,10 +39,20 @@ class Ids:
 
     def __init__(self) -> None:
         self._newest = self._own = 0
+        self._drawn = deque[int]()
+        """Random numbers of 32 bits for the next ids."""
+
+    def prepare(self, count: int, random: Random) -> None:
+        """Draw the random numbers for so many ids at once, since each draw is a system call."""
+        if (lacking := count - len(self._drawn)) > 0:
+            self._drawn.extend(struct.unpack(f">{lacking}I", random.bytes(4 * lacking)))
 
     def next(self, now_ns: int, random: Random) -> str:
         """Return an id greater than all that this generator returned before."""
-        chance = int.from_bytes(random.bytes(4), "big") >> 1
+        try:
+            chance = self._drawn.popleft() >> 1
+        except IndexError:
+            chance = int.from_bytes(random.bytes(4), "big") >> 1
         step = 1 if self._newest == self._own else 1 + chance  # other stores continue after the same id
         self._newest = self._own = number = max(now_ns // 1_000_000 << 32 | chance, self._newest + step)
         return _spelled(number)

@@ -7,7 +7,6 @@ split loses nothing, and there are no chains to follow. "User" and "the user" ar
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cache, partial
 from typing import Any, Final
 
 from ..call import Call
@@ -104,8 +103,14 @@ class Names:
 
 def names_by_space(call: Call) -> Callable[[Any], Names]:
     """Return a function that gives the same ``Names`` for each mention of a space."""
-    of = cache(partial(Names, call))
-    return lambda space: of(around(call, space))
+    known: dict[str, Names] = {}  # setting up `functools.cache` would cost each write more than it saves
+
+    def names_in(space: object) -> Names:
+        if (name := around(call, space)) not in known:
+            known[name] = Names(call, name)
+        return known[name]
+
+    return names_in
 
 
 SPEAKER: Final = f"""\

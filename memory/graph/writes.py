@@ -8,7 +8,7 @@ from __future__ import annotations
 import textwrap
 from collections import defaultdict
 from collections.abc import Iterable
-from functools import cache, lru_cache
+from functools import lru_cache
 from itertools import chain
 from typing import Final, TypeAlias
 
@@ -60,7 +60,8 @@ class Writes:
         """The stored ``last`` of each session and ``name`` of each entity that was found."""
         self.last: dict[Node, str] = {}
         """Id of each session's last memory once the writes are applied."""
-        self._key_of = cache(key_of)
+        self._keys: dict[str, str] = {}
+        """The ``key_of`` each name."""
 
     def look_up(self, nodes: Iterable[Node]) -> None:
         """Search for many nodes together, so that ``find`` need not run a statement for each."""
@@ -99,7 +100,9 @@ class Writes:
 
     def node_named(self, label: str, name: str, space: str | None) -> Node:
         """Identify the entity or concept with a name."""
-        return self.node(label, self._key_of(name), space)
+        if name not in self._keys:
+            self._keys[name] = key_of(name)
+        return self.node(label, self._keys[name], space)
 
     def create(self, label: str, properties: dict[str, Value], space: str | None, type: str = "") -> Node:
         """Buffer a new node of a memory in ``space``. ``type`` is an optional second label, written as ``:Fact``."""

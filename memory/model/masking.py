@@ -28,7 +28,8 @@ def mask_inputs(inputs: dict[str, Any]) -> list[int]:
             inputs[name] = masked(value, found, label, name in _NAMES)
     if found:
         inputs |= {name: without_repeats(inputs[name], found) for name in inputs.keys() & (_TEXTS | _NAMES)}
-    parts = inputs.get("documents") or inputs.get("items") or ()
+    if not (parts := inputs.get("documents") or inputs.get("items")):
+        return [len(set(found))]
     counts = [sum(mask_inputs(part)) for part in checked(parts) if isinstance(part, dict)] or [0]
     counts[0] += len(set(found))
     return counts

@@ -69,6 +69,8 @@ WAS_UNWANTED: Final = "the user did not want this kept; only they can store it a
 WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
 FLAGS: Final = ("pinned", "personal")
 """The inputs that are stored only if they are true."""
+_UNSET: Final[dict[str, Any]] = dict.fromkeys(fields.named(Use.STORE))
+"""The inputs that are stored as properties."""
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, which clients can represent, in days since 1970."""
 _HOLDS: Final = ("status", "valid_to", "ended_by", "locked")
@@ -150,6 +152,7 @@ def store_items(
     storing = _Storing(call, keys, () if deliberate else items, withhold, are_standing)
     if len(items) > 1:
         storing.look_up(items)
+        call.state.ids.prepare(len(items), call.context.random)
     all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
     for place, note in notes.items():
         all_stored[place].note = joined_notes(all_stored[place].note, note)
@@ -158,7 +161,8 @@ def store_items(
     storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
         _add_similar(call.guarded, items, all_stored)
-        _note_common_cues(call.guarded, items, all_stored)
+        if any(item.get("cues") for item in items):
+            _note_common_cues(call.guarded, items, all_stored)
     storing.write()
     _renew_metadata(call, [(items[place], all_stored[place]) for place in notes if items[place].get("key")])
     for place, messages in corrected.items():
@@ -487,6 +491,8 @@ class _Storing:
     def _reach_of(self, item: Item) -> str | None:
         """Return the ``reach`` that an item was given or has inherited, or else that of its project."""
         project = item.get("project")
+        if project is None and item.get(REACH) is None:
+            return None
         reach = reach_of(project, item.get(REACH), item.get("space"))
         if reach.stored() is None and not item.get("space"):
             reach = Reach(Extent.PROJECT, project, folder_of(project, is_local=self._call.context.caller.is_local))
@@ -494,10 +500,10 @@ class _Storing:
 
     def _create(self, stored: Stored, item: Item, key: str) -> None:
         subject = item.get("subject")
-        properties = self._new[stored.id] = {"id": stored.id, "key": key, "content": item["content"]}
-        for name in fields.named(Use.STORE):
-            value = item.get(name)
-            properties[name] = None if value is None else to_value(value)
+        properties = self._new[stored.id] = {"id": stored.id, "key": key, "content": item["content"], **_UNSET}
+        for name, value in item.items():
+            if value is not None and name in _UNSET:
+                properties[name] = to_value(value)
         properties |= {
             "at": item.get("at") or self._call.now,
             "status": "proposed" if item.get("proposed") else "active",
