@@ -52,7 +52,8 @@ _FORMER_MAX: Final = 3
 """The most terms of a thing that is said to have ended."""
 _NO_CLAIM: Final = lazy_pattern(r"\W(?:also|too|another|as well|second|might|maybe|would|could|if|whether)\b")
 _NOT_YET: Final = lazy_pattern(r"\b(?:will|going to|plans?|planning|wants?|should|considering|thinking)\b|'ll\b")
-_PAST: Final = lazy_pattern(rf"\W(?<!is )(?<!are )(?:{IRREGULAR_PAST}|put|agreed|\w{{5,}}+(?<=[^e]ed))\b")
+_PAST_FORM: Final = rf"{IRREGULAR_PAST}|put|agreed|\w{{5,}}+(?<=[^e]ed)"
+_PAST: Final = lazy_pattern(rf"\W(?<!is )(?<!are )(?:{_PAST_FORM})\b")
 _WORD: Final = lazy_pattern(r"\w++(?:[.:,/-]\w++)*|[.;:!,]")
 _UNSAID: Final = lazy_pattern(r"'s\b|\u2019s\b|\.(?<=\b[DM]r\.)|\.(?<=\bMrs\.)")
 """The ending of a possessive, and the full stop of a title."""
@@ -67,8 +68,8 @@ _IMPLIED: Final = {
     "works": re.compile(r"\W(?:job|joined|employer|started at)\b"),
 }
 """The words by which a state is usually told, each with the other words of its change."""
-_TELLING: Final = lazy_pattern(r"\b(?:job|employer|from|over)\b")
-"""The words of ``_IMPLIED`` and ``_FORMER`` that are no news by themselves."""
+_TELLING: Final = lazy_pattern(rf"\W(?:job|employer|from|over|{_PAST_FORM})\b")
+"""The words of ``_IMPLIED``, ``_FORMER`` and ``_PAST`` that may be in a text that is no news."""
 _POSSESSIVE: Final = lazy_pattern(r"(?:the )?(?:my|our|\w+'s) ")
 
 
@@ -113,12 +114,7 @@ class Glance:
         text = self._text
         if self.has_number or not (text.isascii() and text[1:].islower()) or "'" in text or "[" in text:
             return False
-        return not (self.is_news or any(map(_is_telling, self._words)))
-
-    @cached_property
-    def is_brief(self) -> bool:
-        """Whether it has so few sentences that it is probably about one thing."""
-        return len(SENTENCE_END.split(_UNSAID.sub("", self._text).rstrip()[:-1], SENTENCES_MAX)) <= SENTENCES_MAX
+        return not (self.is_news or _TELLING.search(self._lowered) or any(map(_kind, self._words)))
 
     @cached_property
     def is_claim(self) -> bool:
@@ -181,6 +177,11 @@ def _kind(word: str) -> str | None:
     return "day" if _CLOCK.fullmatch(word) else kind_of(word)
 
 
+def is_brief(text: str) -> bool:
+    """Return whether a text has so few sentences that it is probably about one thing."""
+    return len(SENTENCE_END.split(_UNSAID.sub("", text).rstrip()[:-1], SENTENCES_MAX)) <= SENTENCES_MAX
+
+
 def _is_claim(text: str) -> bool:
     return "?" not in text and _NO_CLAIM.search(_padded(_UNSAID.sub("", text))) is None
 
@@ -201,12 +202,6 @@ def terms_of(text: str) -> list[str]:
 
 def _words_of(text: str) -> list[str]:
     return _WORD.findall(_UNSAID.sub("", without_marks(text)).lower())
-
-
-@lru_cache(16_384)
-def _is_telling(word: str) -> bool:
-    """Return whether a word is a value or in the past tense, or may imply something or tell of an end."""
-    return bool(_kind(word) or _PAST.fullmatch(_padded(word)) or _TELLING.search(word))
 
 
 @memoized

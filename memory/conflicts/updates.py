@@ -7,7 +7,6 @@ is only one. Statements that can both hold, such as two allergies, do not count.
 from __future__ import annotations
 
 import re
-from functools import lru_cache
 from itertools import filterfalse
 from typing import Final
 from zlib import crc32
@@ -42,12 +41,14 @@ _MOVE: Final = lazy_pattern(
     r" (?:(?:is|was|has|have|has been) )?(?:(moved|relocated)|changed|rescheduled|postponed)(?: from .+?)? to (\S+)"
 )
 _NEW_JOB: Final = lazy_pattern(r" (?:has |have )?(?:started|took|taken|got|begun|began) job (?=at |as )")
-_ONE_VALUE_WORDS: Final = lazy_pattern(
-    r" (?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
+_ONE_VALUE_WORDS: Final = (
+    r"(?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
     r"|(?:name|favorite(?: \S+){1,3}|address|email|number|manager|boss|job|deadline|version|default(?: \S+)?) is)(?= )"
 )
-_ONE_VALUE: Final = lazy_pattern(f".*{_ONE_VALUE_WORDS.pattern}")
+_ONE_VALUE: Final = lazy_pattern(f".* {_ONE_VALUE_WORDS}")
 """Matches up to a value of which there is only one."""
+_VALUE: Final = lazy_pattern(f" (?:{_ONE_VALUE_WORDS}|{NUMBER.pattern}|{DAY.pattern})")
+"""Finds such a value, a number or a day."""
 _DIGIT: Final = lazy_pattern(r"\d")
 _AMOUNT_OF_EVENT: Final = lazy_pattern(
     rf"(?=\D*\d)(?:\D*?\b(?<!is )(?<!are )(?:{IRREGULAR_PAST}|(?<=[^s] )cost)\b"
@@ -98,7 +99,7 @@ class Statement(Struct, frozen=True, gc=False):
 @memoized
 def statement_of(text: str, speaker: str) -> Statement:
     """Analyse a text. ``speaker`` is the name that "I" stands for."""
-    forms = _forms_for(speaker)
+    forms = _USERS_FORMS if speaker == USER[0] else _forms_for(speaker)
     claims: list[Claim] = []
     keys: list[str] = []
     for clause in _CLAUSE_END.split(_spelled_out(text)):
@@ -108,7 +109,8 @@ def statement_of(text: str, speaker: str) -> Statement:
         is_sure = _UNSURE.isdisjoint(said)
         if said[0] in _NO_STATEMENT or not (is_sure or "to" in said):
             continue
-        words = [forms.get(word) or word for word in said if word not in _DROPPED]
+        kept = list(filterfalse(_DROPPED.__contains__, said))
+        words = list(map(forms.get, kept, kept))
         if len(words) < 2 or words[0] in _NO_STATEMENT:
             continue
         plain, denials = NEGATION.subn("", " ".join(words))
@@ -137,6 +139,9 @@ def _forms_for(speaker: str) -> dict[str, str]:
     own = "user" if speaker.lower() in USER else speaker.lower()
     group = "we/" + own.replace(" ", "/")
     return _FORMS | dict.fromkeys(("i", "my", "me"), own) | dict.fromkeys(("we", "our", "us"), group)
+
+
+_USERS_FORMS: Final = _forms_for(USER[0])
 
 
 def _after_move(move: re.Match[str]) -> str:
@@ -172,13 +177,12 @@ def signature_of(statement: Statement) -> Signature:
         if claim.is_denied:
             denials.append(start)
             continue
-        if any(map(kind_of, claim.words)) or _ONE_VALUE_WORDS.search(" ".join(claim.words)):
+        if _VALUE.search(" " + " ".join(claim.words)):
             keys.append(start)
         # Opposites differ in one word, so they agree in the first or the second half of the others.
-        subject, *rest = claim.stems[0], *filterfalse(_LINKS.__contains__, claim.stems[1:])
-        half = len(rest) // 2
-        for words in ((subject, *rest[:half], "<"), (subject, ">", *rest[half:])):
-            keys.append(crc32(" ".join(words).encode(), len(rest)))
+        rest = list(filterfalse(_LINKS.__contains__, claim.stems[1:]))
+        subject, half = crc32(claim.stems[0].encode(), len(rest)), len(rest) // 2
+        keys += crc32(" ".join(rest[:half]).encode(), subject), crc32(" ".join(rest[half:]).encode(), subject + 1)
     return Signature(tuple(dict.fromkeys(keys)), tuple(starts), tuple(denials))
 
 
@@ -233,7 +237,6 @@ def _is_verb(word: str, claim: Claim) -> bool:
     return word in _VERBS or (word[-1] == "s" and not claim.is_name(word))
 
 
-@lru_cache(16_384)
 def kind_of(word: str) -> str | None:
     """Return "number" or "day" for a word that is one."""
     return "number" if NUMBER.fullmatch(word) else "day" if DAY.fullmatch(word) else None

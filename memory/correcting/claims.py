@@ -19,7 +19,7 @@ import numpy as np
 
 from memoradb.storage.text.analysis import TokenCache, looked_up
 from memoradb.storage.text.analyzer import analyzer
-from memoradb.storage.text.stemming import _ENGLISH
+from memoradb.storage.text.stemming import ENGLISH_FORMS
 from memoradb.storage.text.tokens import fold, normalized, tokens
 from memoradb.storage.text.unspaced import UNSPACED
 
@@ -133,7 +133,7 @@ def _signs_of(term: str) -> list[str]:
         return [digits[0], *(word for word, number in _NUMERALS.items() if number == term)]
     # The stemmer only cuts a word short, except that it exchanges "y" and "i" at the end.
     beginning = term[:-1] if term.endswith(("y", "i")) else term
-    return [beginning, *(form for form in _ENGLISH if term in _TERMS[form])]
+    return [beginning, *(form for form in ENGLISH_FORMS if term in _TERMS[form])]
 
 
 def sentences_in(text: str, asked: Terms) -> Iterator[tuple[Terms, Terms]]:

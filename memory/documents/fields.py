@@ -82,9 +82,9 @@ class StoredGlance(Struct, array_like=True, gc=False):
     is_change: bool
     has_number: bool
     is_news: bool
-    is_brief: bool
     is_claim: bool
     is_plain: bool
+    """False for a record, which is in no pair that needs it."""
     terms: frozenset[str]
     numbers: tuple[str, ...]
     signature: Signature
@@ -275,6 +275,6 @@ def stored_of(values: Computed) -> list[Stored]:
 
 def _fields_of(said: Said) -> tuple[object, ...]:
     one = said.glance
-    flags = one.is_change, one.has_number, one.is_news, one.is_brief, one.is_claim, one.is_plain
+    flags = one.is_change, one.has_number, one.is_news, one.is_claim, not said.is_record and one.is_plain
     glance = *flags, sorted(one.terms), one.numbers, one.signature  # sorted, to give the same bytes in each process
     return said.speaker, said.time, said.is_record, said.is_reply, glance

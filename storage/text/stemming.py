@@ -51,7 +51,7 @@ def _irregular(groups: str) -> dict[str, str]:
     return {form: base for base, *forms in map(str.split, groups.split(",")) for form in forms}
 
 
-_ENGLISH: Final = _irregular(
+ENGLISH_FORMS: Final = _irregular(
     "go went gone, buy bought, see saw seen, get got gotten, take took taken, make made, give gave given, find "
     "found, think thought, tell told, say said, meet met, write wrote written, run ran, begin began begun, feel "
     "felt, leave left, keep kept, bring brought, teach taught, catch caught, lose lost, win won, send sent, spend "
@@ -73,7 +73,7 @@ def light_english(word: str) -> str:
     >>> [light_english(word) for word in ("parties", "hiking", "planned", "lives", "bus", "bought")]
     ['parti', 'hik', 'plan', 'liv', 'bus', 'buy']
     """
-    word = _ENGLISH.get(word, word)
+    word = ENGLISH_FORMS.get(word, word)
     if len(word) <= 3:
         return word
     if word.endswith("ies") and len(word) > 4:
