@@ -10,11 +10,13 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.temporal import DateTime
 
 from ..activity.conversations import Composed, Conversation
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Checked, Correction, Corrector
 from ..local_time import days_meant
+from ..memo import memoized
 from ..model.headings import own_text
 from ..outputs import Found
 from ..response import Given
@@ -333,7 +335,12 @@ def _guess_key(line: Line) -> str:
 def _said(memory: Found) -> str:
     """Return what is equal for memories that say the same, so that a model needs only one of them."""
     text = f"{memory.heading}\n{own_text(memory.content, memory.heading)}" if memory.heading else memory.content
-    return "\n".join((str(memory.speaker), text, *days_meant(memory.content, memory.at, None)))
+    return "\n".join((str(memory.speaker), text, *_days_meant(memory.content, memory.at)))
+
+
+@memoized
+def _days_meant(text: str, said: DateTime | None) -> list[str]:
+    return days_meant(text, said, None)
 
 
 def _masked(memory: Found) -> Found:

@@ -102,7 +102,7 @@ class EqualTexts:
         if not len(rows):
             return
         corpus = self._corpus
-        rows = rows.take(days_said(corpus).take(rows).argsort(kind="stable"))
+        rows = rows.take(days_said(corpus, rows).argsort(kind="stable"))
         texts, projects, metadata = (corpus.property(rows, key).values() for key in ("content", "project", "metadata"))
         is_of_date = self._ranking.are_of_date(rows).tolist()
         columns = texts, corpus.group_of(rows).tolist(), is_of_date, map(repr, projects), map(repr, metadata)

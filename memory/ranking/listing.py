@@ -52,7 +52,7 @@ def in_listed_order(corpus: Corpus, filters: list[Filter], projects: Sequence[st
     rows = passing(corpus.index.rows(corpus.version.columns["part"] == 0), filters)
     is_message = are_messages(corpus, rows)
     is_elsewhere = ~corpus.hold_in(rows, projects) if projects else np.zeros(len(rows), np.bool_)
-    days = days_said(corpus).take(rows)
+    days = days_said(corpus, rows)
     slots, tiers = corpus.version.slots.take(rows), np.zeros(len(rows), np.int64)
     if is_for_model:
         view, is_general = corpus.view, corpus.in_projects(rows, [None]) & ~is_message

@@ -167,7 +167,9 @@ def _search(call: Call, request: ContextRequest) -> tuple[Recalled, list[Found]]
     )
     lap = call.context.profile and call.context.profile.stopwatch()
     recalled = _list_if_asked(call, request.task, search) or run_search(call, search, FOR_CONTEXT, lap)
-    found = load_results(call, recalled.fit, recalled.hits) if recalled.fit >= search.fit_min else []
+    found = (
+        load_results(call, recalled.fit, recalled.hits, recalled.documents) if recalled.fit >= search.fit_min else []
+    )
     if lap:
         lap("ReadMemories", len(found))
     return recalled, found

@@ -74,7 +74,7 @@ class Stored:
             calendar = Calendar(self._corpus, self._call.now, self._call.zone, self._offered and self._offered.mask)
             self._note_dates(understand(prompt, self._corpus, calendar))
             return []
-        offered, projects = self._offered, self._workspace.projects
+        offered, projects, documents = self._offered, self._workspace.projects, self._corpus.documents
         ranking = Ranking(self._call, self._corpus, prompt, narrow=_topic, projects=projects, searched=offered)
         filters: list[Filter] = [offered.mask.take] if offered else []
         is_asked = self._note_dates(ranking.asked)
@@ -85,7 +85,7 @@ class Stored:
                 # For a day to come, the later word matters even if it names another day or none.
                 dated = [replace(hit, parts={}) for hit in ranking.explained(dated)]
             dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters, trusts_guesses=True)
-            return [(memory, 1.0) for memory in load_results(self._call, 1.0, ranking.explained(dated))]
+            return [(memory, 1.0) for memory in load_results(self._call, 1.0, ranking.explained(dated), documents)]
         hits = self._best(ranking, k, filters) if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters, trusts_guesses=True)
         if self._workspace.is_repository and hits:
@@ -99,7 +99,7 @@ class Stored:
             self.fit_min = KNOWN_FIT
         best = max(hit.match for hit in hits)
         hits = ranking.explained([hit for hit in hits if hit.match > SHARE_OF_BEST * best])
-        return [(memory, hit.match) for memory, hit in zip(load_results(self._call, best, hits), hits, strict=True)]
+        return list(zip(load_results(self._call, best, hits, documents), (hit.match for hit in hits), strict=True))
 
     def _best(self, ranking: Ranking, k: int, filters: list[Filter]) -> list[Hit]:
         """Rank a few more than ``k`` memories, with equal texts once."""
@@ -146,31 +146,38 @@ def _offered(
     every = corpus.index.rows()
     if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
         return None, np.zeros(0, np.int64), every
-    rows = every.compress(workspace.offers(corpus, every))
-    rows = rows.compress(corpus.admits(Audience.SEARCH, rows))
-    messages = corpus.messages(rows)
-    is_commit, is_captured = messages.are_in(Kind.COMMIT), messages.are_in(Kind.CODING)
-    commits = rows.compress(is_commit)
-    purposeful = rows.compress(~(messages.are() | is_commit | is_captured))
-    offered = np.zeros(corpus.version.count, np.bool_)
-    offered[rows.compress(~(is_captured | is_commit))] = True
-
-    # Captured work comes as threads. What the user typed in other captured sessions, or moved everywhere, is a chat.
-    typed = rows.compress(is_captured & messages.are(Part.PROMPT))
-    prompts = corpus.messages(typed)
-    typed = typed.compress(~(prompts.are_by(Author.ASSISTANT) | prompts.are_by(Author.OTHER)))
-    if call.authors.may_occur:  # another person's come only with their thread
-        typed = typed.compress(corpus.messages(typed).are_by(Author.USER))
-    is_chat = are_everywhere(corpus.view, corpus.version.slots.take(typed))
-    if len(typed) and not workspace.is_repository and len(in_chats := captured_chats(corpus)):
-        is_chat |= is_in(typed, in_chats)
-    if is_chat.any():
-        offered[passing(typed.compress(is_chat), earlier.filters)] = True
+    is_given = workspace.offers(corpus, every)
+    is_given[is_given] = corpus.admits(Audience.SEARCH, every.compress(is_given))
+    messages = corpus.all_messages
+    is_apart = messages.are_in(Kind.COMMIT, Kind.CODING)
+    purposeful = every.compress(is_given & ~(messages.are() | is_apart))
+    offered, commits = np.zeros(corpus.version.count, np.bool_), every[:0]
+    offered[every] = is_given & ~is_apart
+    if np.count_nonzero(is_given & is_apart):
+        commits = every.compress(is_given & messages.are_in(Kind.COMMIT))
+        prompts = every.compress(is_given & messages.are_in(Kind.CODING) & messages.are(Part.PROMPT))
+        if len(typed := _typed_in_chats(call, corpus, workspace, prompts)):
+            offered[passing(typed, earlier.filters)] = True
 
     if np.count_nonzero(offered) == len(every) and not corpus.has_projects:
         return None, commits, purposeful
     name = "stored", workspace.is_repository, len(workspace.left_out), *workspace.projects
     return Searched(name, offered), commits, purposeful
+
+
+def _typed_in_chats(call: Call, corpus: Corpus, workspace: Workspace, rows: IntArray) -> IntArray:
+    """Return those passages of captured prompts that the user typed outside work, or has moved everywhere.
+
+    These count as a chat's. Captured work comes as threads.
+    """
+    prompts = corpus.messages(rows)
+    typed = rows.compress(~(prompts.are_by(Author.ASSISTANT) | prompts.are_by(Author.OTHER)))
+    if call.authors.may_occur:  # another person's come only with their thread
+        typed = typed.compress(corpus.messages(typed).are_by(Author.USER))
+    is_chat = are_everywhere(corpus.view, corpus.version.slots.take(typed))
+    if len(typed) and not workspace.is_repository and len(in_chats := captured_chats(corpus)):
+        is_chat |= is_in(typed, in_chats)
+    return typed.compress(is_chat)
 
 
 def _topic(asked: Question) -> Question:

@@ -15,12 +15,12 @@ from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction, GraphView
 
 from ..call import Call
 from ..documents.fields import Place, places_of
-from ..documents.reader import Documents
+from ..documents.reader import Documents, DocValues
 from ..documents.values import KINDS, PARTS, SOURCES
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
 from ..model.deleted import CITED_PROMPT
@@ -28,7 +28,7 @@ from ..model.restrictions import BASED_ON, have, have_value, neighbours
 from ..upgrading import module_of
 
 _AUTHORS: Final = np.array(
-    [[[author_of(source, part, kind) for kind in KINDS] for part in PARTS] for source in SOURCES]
+    [[[author_of(source, part, kind) for kind in KINDS] for part in PARTS] for source in SOURCES], np.int8
 )
 _PROMPT: Final = PARTS.index(Part.PROMPT)
 _STEPS_MAX: Final = 500
@@ -48,12 +48,12 @@ class Inferred(NamedTuple):
 class Messages:
     """The place of some memories in their conversations. Each array has an entry for each of ``slots``.
 
-    The slot -1 stands for no memory. Its entries are false, or -1.
+    The slot -1 stands for no memory. Its entries are false, or -1. A caller that has their doc ``values`` passes them.
     """
 
-    def __init__(self, call: Call, view: GraphView, slots: IntArray) -> None:
+    def __init__(self, call: Call, view: GraphView, slots: IntArray, values: DocValues | None = None) -> None:
         self._call, self._view, self.slots = call, view, slots
-        self._values = values = Documents(view).values(slots)
+        self._values = values = Documents(view).values(slots) if values is None else values
         self.sessions: IntArray = np.maximum(values["session"], -1)
         self._parts = values["part"]
         self._old: dict[int, Inferred] = {}
@@ -64,6 +64,11 @@ class Messages:
     @property
     def _kinds(self) -> IntArray:
         return self._values["kind"]
+
+    @property
+    def days(self) -> FloatArray:
+        """When each was said; see ``days_of``."""
+        return self._values["at"]
 
     def _read_old(self, places: IntArray) -> None:
         inferred = module_of("conversations").inferred(self._call, self._view, self.slots.take(places))
@@ -90,7 +95,8 @@ class Messages:
 
         That of ``ASSISTANT`` or ``OTHER`` is the same for every reader, and so may be cached. The others are not.
         """
-        authors = _AUTHORS[self._values["source"], self._parts, self._kinds]
+        cells = (self._values["source"].astype(np.int16) * len(PARTS) + self._parts) * len(KINDS) + self._kinds
+        authors = _AUTHORS.take(cells)  # several times as fast as three indices
         if author not in (Author.ASSISTANT, Author.OTHER) and self._call.authors.may_occur:
             is_persons = (authors == Author.USER) | (authors == Author.NOTES)
             authors[is_persons & self._call.authors.are_others(self._view, self.slots)] = Author.COLLEAGUE
@@ -191,6 +197,11 @@ class Messages:
         return places_of([self._parts, self._kinds, self.prompts(), self.replies(), self._values["after"]])
 
 
+def may_have_messages(documents: Documents) -> bool:
+    """Return False if no memory is a message."""
+    return "message" in documents.view.property_keys() or documents.may_have("is_old")
+
+
 def places_at(call: Call, documents: Documents, slots: Sequence[int]) -> list[Place]:
     """Return the places of a few memories. That is quicker than ``Messages`` if the index has them."""
     found = [stored and stored.place for stored in map(documents.__getitem__, slots)]
@@ -230,7 +241,7 @@ def in_order(call: Call, view: GraphView, slots: IntArray, sessions: IntArray) -
     while len(late):
         anchors[late] = neighbours(whole, anchors.take(late), "NEXT", Direction.IN)
         late = late.compress(have(whole, anchors.take(late), "follows"))
-    return np.lexsort((slots, anchors, sessions))
+    return np.lexsort((slots, (sessions << 32) + anchors))
 
 
 def _whole(call: Call, view: GraphView) -> GraphView:

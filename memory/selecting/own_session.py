@@ -35,6 +35,8 @@ def outside_own_session(call: Call, corpus: Corpus, session: str | None, project
 
 def outside_session(call: Call, corpus: Corpus, session: str, compacted_ns: int | None) -> list[Filter]:
     """Return the filter that leaves out a client's session since its last compaction, if anything of it is stored."""
+    if "Session" not in corpus.view.labels():
+        return []
     nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(corpus.names, session))]
     slots = [corpus.view.slot_of_id(Element.NODE, node) for node in nodes if isinstance(node, int)]
     if not slots:

@@ -33,17 +33,21 @@ class Turns:
         rows = corpus.rows_in(corpus.groups(lambda speaker, role: speaker is not None or role is not None))
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         rows = rows.compress(~have_lapsed(corpus, call, rows))
-        messages = corpus.messages(rows)
-        is_wanted = messages.are_in_turns() & corpus.admits(Audience.SEARCH, rows)
-        self.sessions, self.prompts, self.replies, self.days, self.of_row, self.in_reply = _numbered(
-            call, corpus, rows, messages, is_wanted
-        )
+        rows = rows.compress(corpus.admits(Audience.SEARCH, rows))
+        self.sessions, self.prompts, self.replies, self.days, self.of_row, self.in_reply = _numbered(call, corpus, rows)
         self.count = len(self.sessions)
+        self._sessions: dict[int, range] = {}
 
     def of_slot(self, slot: int) -> int | None:
         """Return the turn that has a message."""
-        found = ((self.prompts == slot) | (self.replies == slot)).nonzero()[0]
-        return int(found[0]) if len(found) else None
+        turn = self._of_slots.item(slot) if self.count and slot >= 0 else -1
+        return turn if turn >= 0 else None
+
+    @cached_property
+    def _of_slots(self) -> IntArray:
+        turns = np.full(self.corpus.view.nodes_top + 1, -1, np.int32)  # the spare entry is for no message, -1
+        turns[self.prompts] = turns[self.replies] = np.arange(self.count, dtype=np.int32)
+        return turns
 
     @cached_property
     def are_readers(self) -> BoolArray:
@@ -67,16 +71,20 @@ class Turns:
 
     def session_of(self, turn: int) -> range:
         """Return the turns of a turn's session."""
-        session = self.sessions[turn]
-        return range(int(self.sessions.searchsorted(session)), int(self.sessions.searchsorted(session, "right")))
+        if (session := self.sessions.item(turn)) not in self._sessions:
+            self._sessions[session] = range(*self.sessions.searchsorted((session, session + 1)).tolist())
+        return self._sessions[session]
 
 
-def _numbered(
-    call: Call, corpus: Corpus, rows: IntArray, messages: Messages, is_wanted: BoolArray
-) -> tuple[NDArray[Any], ...]:
-    """Return the arrays of ``Turns``, given the first passages of the messages."""
-    order = in_order(call, corpus.view, messages.slots, messages.sessions)
-    order = order.compress(is_wanted.take(order))
+def _numbered(call: Call, corpus: Corpus, rows: IntArray) -> tuple[NDArray[Any], ...]:
+    """Return the arrays of ``Turns``, given the first passages of the memories that may be in one."""
+    of_row, in_reply = np.full(corpus.version.count, -1), np.zeros(corpus.version.count, np.bool_)
+    if not len(rows):
+        return *np.zeros((3, 0), np.int64), np.zeros(0), of_row, in_reply
+    messages, visible = corpus.all_messages, corpus.index.visible
+    order = rows if visible is None else corpus.index.rows().searchsorted(rows)
+    order = order.compress(messages.are_in_turns().take(order))
+    order = order.take(in_order(call, corpus.view, messages.slots.take(order), messages.sessions.take(order)))
     slots, sessions = messages.slots.take(order), messages.sessions.take(order)
     is_reply = ~messages.are(Part.PROMPT).take(order)
 
@@ -86,14 +94,13 @@ def _numbered(
     is_first = ~(follows_prompt & (messages.prompts().take(order) >= 0))
     turn_of_message = is_first.cumsum() - 1
 
-    prompts, replies = np.full((2, np.count_nonzero(is_first)), -1)
-    prompts[turn_of_message[~is_reply]] = slots[~is_reply]
-    replies[turn_of_message[is_reply]] = slots[is_reply]
+    sides = np.full(2 * np.count_nonzero(is_first), -1)
+    sides[2 * turn_of_message + is_reply] = slots
+    prompts, replies = sides.reshape(-1, 2).T.copy()
     days = np.zeros(len(prompts))
-    np.maximum.at(days, turn_of_message, days_said(corpus).take(rows.take(order)))
+    np.maximum.at(days, turn_of_message, np.fmax(messages.days[order], 0.0))
 
     places, passages = corpus.rows_of(slots)
-    of_row, in_reply = np.full(corpus.version.count, -1), np.zeros(corpus.version.count, np.bool_)
     of_row[passages], in_reply[passages] = turn_of_message.take(places), is_reply.take(places)
     return sessions.compress(is_first), prompts, replies, days, of_row, in_reply
 
@@ -112,7 +119,7 @@ def captured_chats(corpus: Corpus) -> IntArray:
     return known[1]
 
 
-def days_said(corpus: Corpus) -> FloatArray:
-    """Return ``days_of`` for each passage of the index, and 0 without a time."""
-    days = corpus.of_every_row("at")
+def days_said(corpus: Corpus, rows: IntArray | None = None) -> FloatArray:
+    """Return ``days_of`` for some passages, or for each of the index; 0 without a time."""
+    days = corpus.of_every_row("at") if rows is None else corpus.values(rows)["at"]
     return np.where(np.isnan(days), 0.0, days)

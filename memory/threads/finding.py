@@ -17,11 +17,13 @@ from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
 from ..outputs import Found
+from ..provenance.derivation import known_slots
 from ..ranking.baseline import Searched
 from ..ranking.fit import Nearness
 from ..ranking.hits import load_results
 from ..ranking.meaning import Meaning
 from ..schema import CLEAR_FIT
+from ..selecting.messages import places_at
 from ..selecting.turns import Turns
 from ..text.secrets import safe_to_quote
 from ..writing.lines import Line, Place
@@ -90,6 +92,8 @@ class Finder:
     def __init__(self, turns: Turns, projects: Collection[str]) -> None:
         self.turns, self._reader, self._projects = turns, Reader(turns), projects
         self._matcher = self._reader.matcher
+        self._slots = known_slots(turns.call)
+        self._quoters: dict[str, Quoter] = {}
         latest = min(turns.days.max(initial=0.0), turns.call.context.now_ns / DAY_NS)
         self.age_days = (latest - turns.days).clip(0)
         """Counted from the latest turn, so that a project that has rested is found as it was left."""
@@ -176,8 +180,9 @@ class Finder:
 
     def line_of(self, later: Later, *marks: str) -> Line:
         """Return the line of some later words, with their branch."""
-        (prompt,), number = load_results(self.turns.call, 1.0, [later.hit]), self.turns.of_slot(later.hit.slot)
-        if not self.turns.corpus.messages_in(np.array([later.hit.slot])).are().item():
+        call, documents, number = self.turns.call, self.turns.corpus.documents, self.turns.of_slot(later.hit.slot)
+        (prompt,) = load_results(call, 1.0, [later.hit], documents)
+        if not places_at(call, documents, [later.hit.slot])[0].part:
             return Line(prompt, safe_to_quote(later.words), marks, is_match=False)
         if number is None:  # its session has no reply yet
             place = Place(prompt.at, later.hit.slot, None, "user")
@@ -202,7 +207,7 @@ class Finder:
         if they are no routine or open order. The match that ``is_needed`` is given even so.
         """
         reader, id = self._reader, line.memory.id
-        slot = slot_of(self.turns.corpus.view, id)
+        slot = self._slots[id] if id in self._slots else slot_of(self.turns.corpus.view, id)
         number, is_coding = self.turns.of_slot(slot), self.turns.is_coding(slot)
         if number is None:
             return [] if is_coding else [line]
@@ -230,7 +235,9 @@ class Finder:
         return self._quoter(text).weight
 
     def _quoter(self, text: str) -> Quoter:
-        return Quoter(self._reader, self._matcher.weights(self._matcher.terms(text)[:TERMS_MAX]))
+        if text not in self._quoters:
+            self._quoters[text] = Quoter(self._reader, self._matcher.weights(self._matcher.terms(text)[:TERMS_MAX]))
+        return self._quoters[text]
 
     def latest(self, among: BoolArray) -> Iterator[Thread]:
         """Yield the threads of some turns, newest first."""

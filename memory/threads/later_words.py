@@ -33,7 +33,7 @@ from ..ranking.meaning import Meaning, meaning_of
 from ..ranking.top import Hit
 from ..selecting.corpus import Corpus, Passage
 from ..selecting.filters import Filter, have_lapsed, passing
-from ..selecting.messages import Messages
+from ..selecting.messages import Messages, may_have_messages
 from ..selecting.turns import days_said
 from ..text.everyday import COMMON_TERMS
 from ..writing.excerpts import whole_sentences
@@ -106,6 +106,8 @@ class LaterWords:
         self._weights: dict[str, float] = {}
         self._places: dict[tuple[int, Reach], BoolArray] = {}
         self._nearest: list[list[Later]] = []
+        if not may_have_messages(corpus.documents):  # between two stored memories, ``successors`` decides
+            return
         slots = np.fromiter(quoted, np.int64)
         if not len(slots) or (prompts := prompts_of(corpus, slots)).max() < 0:
             return
@@ -119,7 +121,9 @@ class LaterWords:
         for nearest, count in zip(self._nearest, LINES, strict=False):
             count_max = len(chosen) + count
             for later in nearest:
-                if len(chosen) < count_max and not is_quoted(later.hit) and all(later.words != c.words for c in chosen):
+                if len(chosen) == count_max:
+                    break
+                if not is_quoted(later.hit) and all(later.words != c.words for c in chosen) and self._tells(later):
                     chosen.append(later)
         return [later._replace(words=whole_sentences(later.words, WORDS_CHARACTERS, self._weight)) for later in chosen]
 
@@ -127,7 +131,11 @@ class LaterWords:
         """Return all candidates for one of ``prompts_of``, as if it were the best quoted turn; the nearest first."""
         rows = self._first_rows(np.array([prompt]))
         nearest = self._nearest_to(rows) if len(rows) else []
-        return nearest[0] if nearest else []
+        return list(filter(self._tells, nearest[0])) if nearest else []
+
+    def _tells(self, later: Later) -> bool:
+        """Return False for thanks."""
+        return any(is_informative(term) or term.isdigit() for term in self._terms(later.words.replace(PASTED, "")))
 
     def _nearest_to(self, rows: IntArray) -> list[list[Later]]:
         """Rank the later turns for the first of some prompts, and for the others. Matrices have a row per prompt."""
@@ -150,7 +158,7 @@ class LaterWords:
         is_soon = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
         in_sitting = is_soon & (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
         # Between two stored memories, ``successors`` decides.
-        is_stored = self._are_stored(later, is_soon) & quoted.are()[:, None]
+        is_stored = self._are_stored(later, is_soon, quoted.are())
         # ``_later_than`` has left only the colleague whose own turn is quoted.
         may_follow = (later.are() & (later.are_by(Author.USER) | later.are_by(Author.COLLEAGUE))) | is_stored
         likeness *= is_later[:, heads] & may_follow & (likeness >= LIKENESS_MIN)
@@ -162,13 +170,13 @@ class LaterWords:
         groups = [slice(0, 1), slice(1, None)] if len(rows) > 1 else [slice(0, 1)]
         return [self._ranked(later, quoted.slots[group], likeness[group], said, is_event) for group in groups]
 
-    def _are_stored(self, later: Messages, is_soon: BoolArray) -> BoolArray:
-        """Return which stored memories may follow each quoted turn.
+    def _are_stored(self, later: Messages, is_soon: BoolArray, is_message: BoolArray) -> BoolArray:
+        """Return which stored memories may follow each quoted turn. Only a message is followed by one.
 
         One that was stored soon after a turn mostly repeats it. An item of a note or a file would need its list, and a
         corrected memory comes as a correction.
         """
-        is_stored = ~later.are() & (later.sessions < 0)
+        is_stored = ~later.are() & (later.sessions < 0) & is_message[:, None]
         if not is_stored.any():
             return is_stored
         texts = (self._text(slot, "content")[:WORDS_CHARACTERS] for slot in later.slots.tolist())
@@ -179,7 +187,7 @@ class LaterWords:
     def _ranked(
         self, prompts: Messages, quoted: IntArray, to_each: FloatArray, said: set[str], is_event: bool
     ) -> list[Later]:
-        """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event.
+        """Read the nearest prompts, except for repetitions of what was ``said``, and a further event.
 
         ``to_each`` has their likeness to each of the ``quoted`` slots.
         """
@@ -188,15 +196,13 @@ class LaterWords:
         for place in _best(likeness)[:READ_MAX].tolist():
             slot = prompts.slots.item(place)
             words = self._typed(slot)
-            own = words.replace(PASTED, "")
             if words in said or (is_event and _is_event(words)):
                 continue
-            if any(is_informative(term) or term.isdigit() for term in self._terms(own)):
-                passage = Passage(self._text(slot, "id"), self._text(slot, "content"), [])
-                is_news = glance_at(own[:WORDS_CHARACTERS], "").is_news
-                follows = quoted.item(to_each[:, place].argmax())
-                later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news, follows)
-                ranked.append((likeness.item(place) * (NEWS_WEIGHT if is_news else 1.0), later))
+            passage = Passage(self._text(slot, "id"), self._text(slot, "content"), [])
+            is_news = glance_at(words.replace(PASTED, "")[:WORDS_CHARACTERS], "").is_news
+            follows = quoted.item(to_each[:, place].argmax())
+            later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news, follows)
+            ranked.append((likeness.item(place) * (NEWS_WEIGHT if is_news else 1.0), later))
         return [later for _, later in sorted(ranked, key=lambda pair: -pair[0])]
 
     def _scores(self, prompts: Messages, is_later: BoolArray) -> FloatArray:
@@ -251,13 +257,13 @@ class LaterWords:
         if corpus.assistants is not None:
             groups = groups | corpus.assistants
         in_space = [group for group in corpus.voices if (values[group][0] or "") == (values[own][0] or "")]
-        rows = np.arange(corpus.version.count)
-        is_placed = (groups & corpus.index.group_mask(in_space)).take(corpus.group_of(rows))
+        count = corpus.version.count
+        is_placed = (groups & corpus.index.group_mask(in_space)).take(corpus.version.columns["group"][:count])
         if corpus.has_projects:
             names = {None, *names_of(reach)}
             if reach.project is None or reach.extent is Extent.PERSONAL:
                 names |= names_at(self._call, self._projects, None)
-            is_placed &= corpus.apply_under(rows, names)
+            is_placed &= corpus.apply_under(np.arange(count), names)
         return is_placed
 
     def _emphasis(self, prompt: int, reply: int | None = None) -> dict[str, float]:
@@ -280,16 +286,15 @@ class LaterWords:
         rarities = corpus.rarity(np.maximum(2, index.documents(terms))) / corpus.rarity(2)
         rarities *= [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in terms]
         self._weights = dict(zip(terms, rarities.tolist(), strict=True))
-        tokens = index.tokens(terms)
-        for own, turn, among in zip(scores, turns, is_later, strict=True):
+        bounds = index.bounds(index.tokens(terms))
+        roots = np.sqrt(version.lengths[0][: version.count] + LENGTH_ADDED)
+        for own, turn in zip(scores, turns, strict=True):
             weights = rarities * [turn.get(term, 0.0) for term in terms]
             if len(best := _best(weights)):
-                numbers, rows = index.containing(index.bounds(tokens.take(best)))
-                kept = among.take(rows).nonzero()[0]
-                numbers, rows = numbers.take(kept), rows.take(kept)
+                numbers, rows = index.containing(bounds.take(best, axis=1))
                 products = (weights * rarities / np.linalg.norm(weights)).take(best).take(numbers)
-                products /= np.sqrt(version.lengths[0].take(rows) + LENGTH_ADDED)
-                own += np.bincount(rows, products * (version.columns["part"].take(rows) < PROMPT_PASSAGES), len(own))
+                own[:] = np.bincount(rows, products / roots.take(rows), len(own))
+        scores *= is_later & (version.columns["part"][: version.count] < PROMPT_PASSAGES)
         return scores
 
     def _of_messages(self, scores: FloatArray, slots: IntArray) -> FloatArray:

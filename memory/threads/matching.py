@@ -147,9 +147,12 @@ class Matcher:
             weights = self.weights_as_one(terms, is_answer)
         scores, covered = np.zeros((2, turns.count))
         for some in slices(turns.corpus.postings_for(terms, text), 1 + LOOKED_UP_CELLS // (1 + turns.count)):
-            counts, own = self._counts(some), np.array([weights[postings.name] for postings in some])[:, None]
-            scores += (own * (K1 + 1) * counts / (counts + self._damping)).sum(axis=0)
-            covered += (own * (counts > 0)).sum(axis=0)
+            places, numbers, counts = self._counts(some)
+            own = np.array([weights[postings.name] for postings in some]).take(places)
+            scores += np.bincount(
+                numbers, own * (K1 + 1) * counts / (counts + self._damping.take(numbers)), turns.count
+            )
+            covered += np.bincount(numbers, own, turns.count)
         # BM25 compares a turn's length with that of the others, so removing an unrelated turn could silence an answer.
         np.maximum(scores, covered, out=scores, where=is_answer)
         total = max(1.0, sum(weights.values()))
@@ -170,13 +173,16 @@ class Matcher:
             is_answer[self._counted.take(rows)] = True
         return is_answer[:-1]
 
-    def _counts(self, terms: list[Postings]) -> FloatArray:
-        """Return how often each turn has each term, in shape (terms, turns)."""
+    def _counts(self, terms: list[Postings]) -> tuple[IntArray, IntArray, FloatArray]:
+        """Return the position of the term, the turn and the count, for each turn that has one of some terms."""
         width = self._turns.count + 1  # the first column takes the passages of no turn
         cells = self._counted.take(np.concatenate([term.rows for term in terms])) + 1
         cells += (width * np.arange(len(terms))).repeat([len(term.rows) for term in terms])
         counts = np.bincount(cells, np.concatenate([term.values for term in terms]), width * len(terms))
-        return counts.astype(np.float64, copy=False).reshape(len(terms), width)[:, 1:]
+        counts[::width] = 0
+        cells = (counts > 0).nonzero()[0]
+        places = cells // width
+        return places, cells - places * width - 1, counts.take(cells).astype(np.float64, copy=False)
 
     def _turns_with(self, terms: list[str], counted: BoolArray | None = None) -> IntArray:
         """Count the turns that have each term, or only ``counted`` ones. A turn's rows are nearly always together."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable
 from functools import cached_property
@@ -14,16 +15,18 @@ from msgspec import Struct
 
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DAY_NS, DateTime
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Element
 
 from ..cache import Cache
 from ..conflicts.updates import is_worded_as_fact
+from ..documents.reader import Documents
 from ..graph.erased import Erased
 from ..local_time import local
 from ..memo import memoized
+from ..model.access import Restriction
 from ..model.conversation import Part
 from ..model.deleted import COUNT
-from ..model.restrictions import are_uncorrected, neighbours
+from ..model.restrictions import are_uncorrected, may_occur
 from ..model.typed import is_question, statements, typed, without_context
 from ..outputs import Found
 from ..ranking.hits import load_results
@@ -105,8 +108,11 @@ class Reader:
     def __init__(self, turns: Turns) -> None:
         self.turns, self.matcher = turns, Matcher(turns)
         self._view, self._erased = turns.corpus.view, Erased(turns.call)
+        self._whole = Documents(turns.call.unguarded.context.view)
+        """Behind the guard, a link vanishes with the message that it leads to."""
         self._read: dict[int, Turn] = {}
-        self._beside: dict[range, dict[int, tuple[int, int, bool]]] = {}
+        self._gaps: dict[int, bool] = {}
+        self._beginnings: dict[int, DateTime | None] = {}
         self._terms: dict[int, tuple[list[str], list[str]]] = {}
 
     def thread(self, number: int, from_start: bool = True) -> list[Turn]:
@@ -154,19 +160,26 @@ class Reader:
 
     def beginning_of(self, turn: Turn) -> DateTime | None:
         """Return when the sitting of a turn began: its session's first turn since a pause."""
-        start = self.turns.session_of(turn.number).start
-        pauses = (np.abs(np.diff(self.turns.days[start : turn.number + 1])) > PAUSE_NS / DAY_NS).nonzero()[0]
-        first = start + (pauses.item(-1) + 1 if len(pauses) else 0)
-        slot = self.turns.prompts.item(first) if self.turns.prompts[first] >= 0 else self.turns.replies.item(first)
-        at = self._view.item(Element.NODE, slot, "at")
-        return local(at, self.turns.call.zone) if isinstance(at, DateTime) else None
+        turns, firsts = self.turns, self._sittings
+        if (first := firsts[bisect_right(firsts, turn.number) - 1]) not in self._beginnings:
+            slot = turns.prompts.item(first) if turns.prompts.item(first) >= 0 else turns.replies.item(first)
+            at = self._view.item(Element.NODE, slot, "at")
+            self._beginnings[first] = local(at, turns.call.zone) if isinstance(at, DateTime) else None
+        return self._beginnings[first]
+
+    @cached_property
+    def _sittings(self) -> list[int]:
+        """The first turn of each sitting."""
+        days, sessions = self.turns.days, self.turns.sessions
+        are_apart = (np.abs(days[1:] - days[:-1]) > PAUSE_NS / DAY_NS) | (sessions[1:] != sessions[:-1])
+        return [0, *(are_apart.nonzero()[0] + 1).tolist()]
 
     def id_before(self, turn: Turn) -> str | None:
         """Return the id of the last message of the previous turn, if that may be shown."""
         turns, before = self.turns, turn.number - 1
         if turn.number == turns.session_of(turn.number).start:
             return None
-        has_reply = turns.replies[before] >= 0
+        has_reply = turns.replies.item(before) >= 0
         if has_reply and self._is_beside_gap(before):
             return None
         return turns.corpus.text((turns.replies if has_reply else turns.prompts).item(before), "id")
@@ -212,8 +225,8 @@ class Reader:
     def _turn(self, number: int) -> Turn:
         turns, item = self.turns, self._view.item
         asked, answered = turns.prompts.item(number), turns.replies.item(number)
-        prompt = self._message(asked, number)
-        reply = self._message(answered, number) if answered >= 0 and not self._is_beside_gap(number) else None
+        shown = self._messages(number, with_reply=answered >= 0 and not self._is_beside_gap(number))
+        prompt, reply = shown.get(asked), shown.get(answered)
         words = typed(prompt.content) if prompt else ""
         branch = turns.corpus.text(answered, "branch") or turns.corpus.text(asked, "branch")
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
@@ -242,30 +255,43 @@ class Reader:
             return True
         return not set(own).isdisjoint(self._topic(turn.number - 1)[1])
 
-    def _message(self, slot: int, number: int) -> Found | None:
-        id, content = self.turns.corpus.text(slot, "id"), self.turns.corpus.text(slot, "content")
-        if id is None or content is None:
-            return None
-        if slot == self.turns.prompts.item(number):
-            content = without_context(content) or content
-        hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), why="in the thread")
-        return load_results(self.turns.call, 1.0, [hit])[0]
+    def _messages(self, number: int, *, with_reply: bool) -> dict[int, Found]:
+        """Read the messages of a turn, by their slots."""
+        turns, hits = self.turns, list[Hit]()
+        corpus, asked = turns.corpus, turns.prompts.item(number)
+        for slot in (asked, turns.replies.item(number)) if with_reply else (asked,):
+            id, content = corpus.text(slot, "id"), corpus.text(slot, "content")
+            if id is not None and content is not None:
+                passage = Passage(id, (slot == asked and without_context(content)) or content, [])
+                hits.append(Hit(slot, turns.sessions.item(number), passage, why="in the thread"))
+        found = load_results(turns.call, 1.0, hits, corpus.documents)
+        return {hit.slot: message for hit, message in zip(hits, found, strict=True)}
 
     def _is_beside_gap(self, number: int) -> bool:
+        if number not in self._gaps:
+            self._gaps[number] = self._has_gap(number)
+        return self._gaps[number]
+
+    def _has_gap(self, number: int) -> bool:
         """Return whether a message beside a reply was hidden, retracted, erased or deleted, or the next one is marked.
 
         The reply may repeat the one before it, and the one after it may have refused it.
         """
-        turns, whole = self.turns, self.turns.call.unguarded.context.view
+        turns, whole = self.turns, self._whole.view
         reply = turns.replies[number : number + 1]
-        before, after, is_next_marked = self._beside_replies(turns.session_of(number))[number]
+        beside = self._whole.values(reply)
+        before, after = beside["before"].item(), beside["after"].item()
         for neighbour in (before, after):
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
-        if is_next_marked or (after < 0 and self._has_lost_next(number)):
+        if may_occur(whole, Restriction.UNCORRECTED) and are_uncorrected(whole, np.array([after])).item():
             return True
+        if after < 0 and self._has_lost_next(number):
+            return True
+        if not self._erased:
+            return False
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
-        if not self._erased or not isinstance(at, DateTime):
+        if not isinstance(at, DateTime):
             return False
         is_last = number == turns.session_of(number)[-1]
         end_ns = at.utc_ns() + PAUSE_NS if is_last else round(turns.days[number + 1] * DAY_NS)
@@ -276,17 +302,8 @@ class Reader:
         turns = self.turns
         if COUNT not in turns.call.notes:
             return False
-        last = turns.call.unguarded.context.view.item(Element.NODE, turns.sessions.item(number), "last")
+        last = self._whole.view.item(Element.NODE, turns.sessions.item(number), "last")
         return last not in (None, turns.corpus.text(turns.replies.item(number), "id"))
-
-    def _beside_replies(self, session: range) -> dict[int, tuple[int, int, bool]]:
-        """Return the slots before and after each reply of a session, and whether the latter is ``UNCORRECTED``."""
-        if session not in self._beside:
-            whole, replies = self.turns.call.unguarded.context.view, self.turns.replies[session.start : session.stop]
-            before, after = (neighbours(whole, replies, "NEXT", side) for side in (Direction.IN, Direction.OUT))
-            beside = zip(before.tolist(), after.tolist(), are_uncorrected(whole, after).tolist(), strict=True)
-            self._beside[session] = dict(zip(session, beside, strict=True))
-        return self._beside[session]
 
     def is_order(self, prompt: str) -> bool:
         """Return whether a prompt is short, and other sessions have it too, or have all its words in such prompts.
