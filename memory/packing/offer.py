@@ -335,12 +335,13 @@ def _guess_key(line: Line) -> str:
 def _said(memory: Found) -> str:
     """Return what is equal for memories that say the same, so that a model needs only one of them."""
     text = f"{memory.heading}\n{own_text(memory.content, memory.heading)}" if memory.heading else memory.content
-    return "\n".join((str(memory.speaker), text, *_days_meant(memory.content, memory.at)))
+    days = _days_meant(memory.content, memory.at.days) if memory.at else ()
+    return "\n".join((str(memory.speaker), text, *days))
 
 
 @memoized
-def _days_meant(text: str, said: DateTime | None) -> list[str]:
-    return days_meant(text, said, None)
+def _days_meant(text: str, day: int) -> list[str]:
+    return days_meant(text, DateTime(day, 0, 0), None)
 
 
 def _masked(memory: Found) -> Found:

@@ -106,10 +106,15 @@ class Packer:
                     joined[key] = known.joined(excerpt)
                 case _:
                     joined[key] = entry
-        sizes = {key: self._measure(longest_form(entry, self.footer.form)) for key, entry in joined.items()}
-        size = self.size + sum(own - record.sizes.get(key, 0) for key, own in sizes.items())
-        size += sum(self._measure(f"{day}:") for day in set(map(day_of, joined.values())) - record.days if day)
-        size += sum(map(self._measure, self.footer.lines_for(self.footer.needed_by(entries))))
+        size, sizes, days = self.size, dict[str, int](), set[str]()
+        for key, entry in joined.items():
+            sizes[key] = self._measure(longest_form(entry, self.footer.form))
+            size += sizes[key] - record.sizes.get(key, 0)
+            if (day := day_of(entry)) and day not in record.days and day not in days:
+                days.add(day)
+                size += self._measure(f"{day}:")
+        if needed := self.footer.needed_by(entries):
+            size += sum(map(self._measure, self.footer.lines_for(needed)))
         if joined and not record.entries:
             size += self._measure(heading)
         return size, joined, sizes

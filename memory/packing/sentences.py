@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from ..memo import memoized
 from ..model.typed import SENTENCE_END
 from ..writing.lines import CUT, Line
 
@@ -17,7 +18,7 @@ PARTLY_QUOTED_BEFORE: Final = "partly quoted before"
 
 def sentence_keys(line: Line) -> list[str]:
     """Return the keys under which the sentences of a message's line count as given."""
-    return [_key(line, sentence) for sentence in _sentences(line) if sentence != CUT] if line.place else []
+    return [_key(line, sentence) for sentence in _sentences(line.text) if sentence != CUT] if line.place else []
 
 
 def without_repeats(part: Sequence[Line], was_given: Callable[[str], bool]) -> list[Line]:
@@ -30,15 +31,16 @@ def without_repeats(part: Sequence[Line], was_given: Callable[[str], bool]) -> l
 
 
 def _rest(line: Line, was_given: Callable[[str], bool]) -> Line:
-    runs = groupby(_sentences(line), lambda sentence: sentence == CUT or was_given(_key(line, sentence)))
+    runs = groupby(_sentences(line.text), lambda sentence: sentence == CUT or was_given(_key(line, sentence)))
     text = " ".join(CUT if is_left_out else " ".join(run) for is_left_out, run in runs)
     return replace(line, text=text, marks=(*line.marks, QUOTED_BEFORE if text == CUT else PARTLY_QUOTED_BEFORE))
 
 
-def _sentences(line: Line) -> list[str]:
-    """Split a line into its sentences, and a ``CUT`` for each gap."""
+@memoized
+def _sentences(text: str) -> list[str]:
+    """Split a line's text into its sentences, and a ``CUT`` for each gap."""
     sentences: list[str] = []
-    for passage in f" {line.text} ".split(f" {CUT} "):
+    for passage in f" {text} ".split(f" {CUT} "):
         sentences += [*filter(None, map(str.strip, SENTENCE_END.split(passage))), CUT]
     return sentences[:-1]
 

@@ -101,9 +101,7 @@ def context_of(call: Call, request: ContextRequest) -> Response[Context]:
     # A pinned memory comes whole, and keeps what its match has found out about it.
     always = [
         replace(matched.get(memory.id, memory), content=memory.content, passage=[])
-        for memory in load_pinned_memories(
-            call, criteria.spaces, None if here is None else names_at(call, here, request.branch)
-        )
+        for memory in _load_pinned(call, request, here)
     ]
     fit = matches[0].fit if matches else 0.0
     if not (matches or always or request.wants_newest):
@@ -173,6 +171,13 @@ def _search(call: Call, request: ContextRequest) -> tuple[Recalled, list[Found]]
     if lap:
         lap("ReadMemories", len(found))
     return recalled, found
+
+
+def _load_pinned(call: Call, request: ContextRequest, projects: list[str] | None) -> list[Found]:
+    if "pinned" not in call.context.view.property_keys():
+        return []
+    names = None if projects is None else names_at(call, projects, request.branch)
+    return load_pinned_memories(call, request.criteria.spaces, names)
 
 
 def _list_if_asked(call: Call, task: str, search: SearchRequest) -> Recalled | None:

@@ -30,6 +30,9 @@ from ..upgrading import module_of
 _AUTHORS: Final = np.array(
     [[[author_of(source, part, kind) for kind in KINDS] for part in PARTS] for source in SOURCES], np.int8
 )
+_IN_TURNS: Final = (_AUTHORS != Author.OTHER) & np.outer(
+    [part in (Part.PROMPT, *REPLIES) for part in PARTS], [kind in DIALOGUES for kind in KINDS]
+)
 _PROMPT: Final = PARTS.index(Part.PROMPT)
 _STEPS_MAX: Final = 500
 """The replies that are passed on the way to the user's next words."""
@@ -95,12 +98,17 @@ class Messages:
 
         That of ``ASSISTANT`` or ``OTHER`` is the same for every reader, and so may be cached. The others are not.
         """
-        cells = (self._values["source"].astype(np.int16) * len(PARTS) + self._parts) * len(KINDS) + self._kinds
-        authors = _AUTHORS.take(cells)  # several times as fast as three indices
+        authors = self._looked_up(_AUTHORS)
         if author not in (Author.ASSISTANT, Author.OTHER) and self._call.authors.may_occur:
             is_persons = (authors == Author.USER) | (authors == Author.NOTES)
             authors[is_persons & self._call.authors.are_others(self._view, self.slots)] = Author.COLLEAGUE
         return authors == author
+
+    def _looked_up[T: np.generic](self, table: NDArray[T]) -> NDArray[T]:
+        """Index a table by source, part and kind. One index is several times as fast as three."""
+        return table.take(
+            (self._values["source"].astype(np.int16) * len(PARTS) + self._parts) * len(KINDS) + self._kinds
+        )
 
     def are_colleagues_words(self) -> BoolArray:
         """Return a mask of other people's messages, and of what a model has drawn from those.
@@ -144,7 +152,7 @@ class Messages:
 
     def are_in_turns(self) -> BoolArray:
         """Return a mask of the prompts and replies between one person and an assistant."""
-        return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, *REPLIES) & ~self.are_by(Author.OTHER)
+        return self._looked_up(_IN_TURNS)
 
     def are_inferred_private(self) -> BoolArray:
         """Return a mask of the old messages that their upgrade will mark as off the record."""

@@ -44,7 +44,7 @@ class Turns:
         return turn if turn >= 0 else None
 
     @cached_property
-    def _of_slots(self) -> IntArray:
+    def _of_slots(self) -> NDArray[np.int32]:
         turns = np.full(self.corpus.view.nodes_top + 1, -1, np.int32)  # the spare entry is for no message, -1
         turns[self.prompts] = turns[self.replies] = np.arange(self.count, dtype=np.int32)
         return turns
