@@ -37,7 +37,8 @@ _INFLECTION: Final = lazy_pattern(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)
 @lru_cache(16_384)
 def stem(word: str) -> str:
     """Return a word without its inflection."""
-    return _INFLECTION.sub("", _IRREGULAR.get(word, word))
+    word = _IRREGULAR.get(word, word)
+    return _INFLECTION.sub("", word) if word.endswith(("s", "d", "g", "e", "y")) else word
 
 
 def _pattern(words: str) -> re.Pattern[str]:

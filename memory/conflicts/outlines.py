@@ -25,7 +25,7 @@ from ..model.typed import SENTENCE_END
 from ..text.date_tense import IRREGULAR_PAST
 from ..text.secrets import without_marks
 from .contradictions import NEGATION, PRONOUNS
-from .updates import Signature, Statement, counts_once, kind_of, signature_of, statement_of
+from .updates import Signature, Statement, counts_once, has_value, kind_of, signature_of, statement_of
 
 SENTENCES_MAX: Final = 2
 """The most sentences of a brief text. Of 101 successors that were guessed for longer messages of LoCoMo, 38 pushed the
@@ -114,7 +114,7 @@ class Glance:
         text = self._text
         if self.has_number or not (text.isascii() and text[1:].islower()) or "'" in text or "[" in text:
             return False
-        return not (self.is_news or _TELLING.search(self._lowered) or any(map(_kind, self._words)))
+        return not (self.is_news or _TELLING.search(self._lowered) or has_value(self._words))
 
     @cached_property
     def is_claim(self) -> bool:
@@ -169,7 +169,7 @@ class Outline(Struct, frozen=True, gc=False):
 @lru_cache(16_384)
 def _term(word: str) -> str:
     """Return the search terms of a word as one text, which is empty for a stop word."""
-    return "" if word in _NO_TOPIC else " ".join(_ANALYZER.phrase(word))
+    return "" if word in _NO_TOPIC else " ".join(_ANALYZER.of_chunk(word)[0])
 
 
 @lru_cache(16_384)

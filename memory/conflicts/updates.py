@@ -7,6 +7,7 @@ is only one. Statements that can both hold, such as two allergies, do not count.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from itertools import filterfalse
 from typing import Final
 from zlib import crc32
@@ -48,7 +49,6 @@ _ONE_VALUE_WORDS: Final = (
 _ONE_VALUE: Final = lazy_pattern(f".* {_ONE_VALUE_WORDS}")
 """Matches up to a value of which there is only one."""
 _VALUE: Final = lazy_pattern(f" (?:{_ONE_VALUE_WORDS}|{NUMBER.pattern}|{DAY.pattern})")
-"""Finds such a value, a number or a day."""
 _DIGIT: Final = lazy_pattern(r"\d")
 _AMOUNT_OF_EVENT: Final = lazy_pattern(
     rf"(?=\D*\d)(?:\D*?\b(?<!is )(?<!are )(?:{IRREGULAR_PAST}|(?<=[^s] )cost)\b"
@@ -177,7 +177,7 @@ def signature_of(statement: Statement) -> Signature:
         if claim.is_denied:
             denials.append(start)
             continue
-        if _VALUE.search(" " + " ".join(claim.words)):
+        if has_value(claim.words):
             keys.append(start)
         # Opposites differ in one word, so they agree in the first or the second half of the others.
         rest = list(filterfalse(_LINKS.__contains__, claim.stems[1:]))
@@ -235,6 +235,11 @@ def _measured(claim: Claim, start: int) -> tuple[str, ...]:
 
 def _is_verb(word: str, claim: Claim) -> bool:
     return word in _VERBS or (word[-1] == "s" and not claim.is_name(word))
+
+
+def has_value(words: Iterable[str]) -> bool:
+    """Return whether some words have a number, a day, or a value of which there is only one."""
+    return _VALUE.search(" " + " ".join(words)) is not None
 
 
 def kind_of(word: str) -> str | None:

@@ -4,7 +4,7 @@ from contextvars import copy_context
 
 import memoradb
 from memoradb.memory import memo
-from memoradb.memory.conflicts import outlines
+from memoradb.memory.conflicts import updates
 
 
 def test_results_are_bounded_and_kept_only_within_operations(monkeypatch):
@@ -19,8 +19,8 @@ def test_results_are_bounded_and_kept_only_within_operations(monkeypatch):
 
 
 def test_a_text_is_analysed_again_only_after_a_correction_or_an_erasure(tmp_path, monkeypatch):
-    analysed, statement_of = [], outlines.statement_of
-    monkeypatch.setattr(outlines, "statement_of", lambda *said: analysed.append(said[0]) or statement_of(*said))
+    analysed, spelled_out = [], updates._spelled_out
+    monkeypatch.setattr(updates, "_spelled_out", lambda text: analysed.append(text) or spelled_out(text))
     with memoradb.open(tmp_path / "store") as db:
 
         def outdated():
@@ -32,8 +32,8 @@ def test_a_text_is_analysed_again_only_after_a_correction_or_an_erasure(tmp_path
         assert outdated() == ["Ada lives in Paris"]
         unrelated = db.memory.store("The printer jams")
         assert outdated() and not analysed
-        db.memory.update(later.id, "Ada lives with two cats")
-        assert not outdated() and set(analysed) == {"Ada lives with two cats"}
+        db.memory.update(later.id, "Ada lives in Rome")
+        assert outdated() and set(analysed) == {"Ada lives in Rome"}
         db.memory.erase(unrelated.id)
         db.execute("CALL db.awaitErasures(60)")
-        assert not outdated() and "Ada lives in Paris" in analysed
+        assert outdated() and "Ada lives in Paris" in analysed
