@@ -129,12 +129,12 @@ class Documents(dict[int, Stored | None]):
 
     def are_as_at(self, stamp: Stamp | None, memories: BitMap) -> bool:
         """Return True if some memories have the same properties here as in another view, of those in ``RULES``."""
-        if self._snapshot is None or stamp is None or (index := stamp[0]()) is not self._snapshot.store.documents:
+        if self._snapshot is None or stamp is None or stamp[0]() is not self._snapshot.store.documents:
             return False
-        changed = index.changed_since(min(stamp[1], self._position))
+        changed = self._snapshot.store.documents.changed_since(min(stamp[1], self._position))
         return changed is not None and not changed.intersect(memories)
 
-    def values(self, slots: IntArray) -> DocValues:
+    def doc_values(self, slots: IntArray) -> DocValues:
         """Return the doc values of some nodes. The slot -1 stands for no node."""
         if (index := self._index) is None or not len(slots):
             return Computed(self.view, slots)

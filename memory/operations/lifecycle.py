@@ -104,7 +104,7 @@ def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
     from ..ranking.fading import strengths
 
     memory = StoredMemory(call, id)
-    strength = strengths(Documents(call.context.view).values(slots_of(call, [id])), call.now.days).item(0)
+    strength = strengths(Documents(call.context.view).doc_values(slots_of(call, [id])), call.now.days).item(0)
     expires = memory.own_expiry
     return Life(
         round(strength, 3), bool(memory.values.get("held")), expires, has_passed(memory.expiry, call.now.utc_ns())

@@ -46,7 +46,7 @@ def unused(call: Call) -> Iterator[str]:
     if not nodes or not call.state.question_log.is_on:
         return
     slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given().to_anyone
-    strength = strengths(Documents(view).values(slots), call.now.days)
+    strength = strengths(Documents(view).doc_values(slots), call.now.days)
     is_idle = (strength < FADED) & (view.degrees(slots, RESTS_ON, Direction.IN) == 0)
     for slot in slots[is_idle].take(strength[is_idle].argsort(kind="stable")):
         if (id := str(view.item(_NODE, int(slot), "id"))) not in given:

@@ -88,7 +88,7 @@ def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[
 def _summed(rows: IntArray, counts: list[int], weights: FloatArray, size: int) -> tuple[IntArray, FloatArray]:
     """Given so many rows below ``size`` for one term after the other, return each row and the weight of its terms."""
     if size <= CELLS_A_POSTING * len(rows):
-        sums = np.bincount(rows, weights.repeat(counts))
+        sums = np.bincount(rows, weights.repeat(counts)).astype(np.float64, copy=False)
         found = (sums > 0).nonzero()[0]
         return found, sums.take(found)
     bits = len(weights).bit_length()

@@ -93,7 +93,7 @@ class Gate:
             case Restriction.WITHHELD:
                 return are_withheld(view, slots)
             case Restriction.EXCLUDED:
-                values = Documents(view).values(slots)
+                values = Documents(view).doc_values(slots)
                 found = values["is_excluded"]
                 if len(old := values["is_old"].nonzero()[0]):
                     found[old] |= Messages(self._call, view, slots.take(old)).are_inferred_private()

@@ -56,7 +56,7 @@ class Messages:
 
     def __init__(self, call: Call, view: GraphView, slots: IntArray, values: DocValues | None = None) -> None:
         self._call, self._view, self.slots = call, view, slots
-        self._values = values = Documents(view).values(slots) if values is None else values
+        self._values = values = Documents(view).doc_values(slots) if values is None else values
         self.sessions: IntArray = np.maximum(values["session"], -1)
         self._parts = values["part"]
         self._old: dict[int, Inferred] = {}

@@ -39,6 +39,17 @@ JOURNAL_MAX: Final = 256
 _NONE: Final = BitMap()
 
 
+class PinnedEntries(msgspec.Struct, frozen=True):
+    """What the index had at one position, while that is written."""
+
+    rules: Rules
+    dirty: dict[int, object]
+    changed: dict[int, tuple[IntArray, Records]]
+    """The slots and doc values of each dirty block that has entries."""
+    blocks: dict[int, Block]
+    fresh: dict[int, bytes]
+
+
 class DocumentIndex:
     """Thread-safe. Readers take no lock."""
 
@@ -188,57 +199,48 @@ class DocumentIndex:
         if (head := sections.get(HEAD)) is not None and head.metadata.get("position") == position:
             self.rules, self._blocks = msgspec.json.decode(head.metadata["rules"], type=Rules), blocks_among(sections)
 
-    def pinned(self) -> PinnedDocuments | None:
+    def pin(self) -> PinnedEntries | None:
         """Capture the entries for a checkpoint. Requires the writer lock."""
         with self._lock:
-            return None if self.rules is None else PinnedDocuments(self, self.rules)
+            if self.rules is None:
+                return None
+            changed: dict[int, tuple[IntArray, Records]] = {}
+            for number in list(self._dirty):
+                values = self.values
+                if len(slots := slots_of(values.slots & _range_of(number))):
+                    changed[number] = slots, values.records.take(values.rows.take(slots))
+            return PinnedEntries(self.rules, self._dirty.copy(), changed, self._blocks.copy(), self._fresh.copy())
 
-
-class PinnedDocuments:
-    """The entries at one position, while they are written."""
-
-    # pyright: reportPrivateUsage=false
-
-    def __init__(self, index: DocumentIndex, rules: Rules) -> None:
-        self._index, self._rules, self._dirty = index, rules, index._dirty.copy()
-        self._entries: dict[int, tuple[IntArray, Records]] = {}
-        """The slots and doc values of each dirty block."""
-        for number in self._dirty:
-            values = index.values
-            if len(slots := slots_of(values.slots & _range_of(number))):
-                self._entries[number] = slots, values.records.take(values.rows.take(slots))
-        self._blocks, self._fresh = index._blocks.copy(), index._fresh.copy()
-
-    def dump(self, position: int) -> Iterator[Section]:
-        """Yield the sections. Unchanged blocks keep their files."""
-        yield Section(HEAD, {}, {"rules": msgspec.json.encode(self._rules).decode(), "position": position})
-        yield from (block.section for number, block in self._blocks.items() if number not in self._dirty)
-        for number, (slots, records) in self._entries.items():
+    def dump(self, pin: PinnedEntries, position: int) -> Iterator[Section]:
+        """Yield the sections of the checkpoint at a position. Unchanged blocks keep their files."""
+        yield Section(HEAD, {}, {"rules": msgspec.json.encode(pin.rules).decode(), "position": position})
+        yield from (block.section for number, block in pin.blocks.items() if number not in pin.dirty)
+        for number, (slots, records) in pin.changed.items():
             try:
-                fields = [self._fresh.get(slot) or self._blocks[number].fields(slot) for slot in slots.tolist()]
+                fields = [pin.fresh.get(slot) or pin.blocks[number].fields(slot) for slot in slots.tolist()]
             except CorruptionError as error:
-                self._index._lose(number, error)
+                self._lose(number, error)
             else:
                 yield section_of(number, slots, records, fields)
 
-    def installed(self, sections: Mapping[str, Section]) -> None:
+    def installed(self, pin: PinnedEntries, sections: Mapping[str, Section]) -> None:
         """Replace the stored fields in memory with the files that were written."""
-        index, written = self._index, blocks_among(sections)
-        with index._lock:
-            if index.rules != self._rules:
+        written = blocks_among(sections)
+        with self._lock:
+            if self.rules != pin.rules:
                 return
-            for number, token in self._dirty.items():
+            for number, token in pin.dirty.items():
                 if number in written:
-                    index._blocks[number] = written[number]
-                elif number in self._entries:  # the disk had no room for it
+                    self._blocks[number] = written[number]
+                elif number in pin.changed:  # the disk had no room for it
                     continue
                 else:
-                    index._blocks.pop(number, None)
-                if index._dirty.get(number) is token:
-                    del index._dirty[number]
-            for slot, fields in self._fresh.items():
-                if slot >> BLOCK_BITS in written and index._fresh.get(slot) is fields:
-                    index._fresh_bytes -= len(index._fresh.pop(slot))
+                    self._blocks.pop(number, None)
+                if self._dirty.get(number) is token:
+                    del self._dirty[number]
+            for slot, fields in pin.fresh.items():
+                if slot >> BLOCK_BITS in written and self._fresh.get(slot) is fields:
+                    self._fresh_bytes -= len(self._fresh.pop(slot))
 
 
 def _range_of(number: int) -> BitMap:

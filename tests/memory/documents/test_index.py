@@ -66,7 +66,7 @@ def edit(db, chance):
 def assert_as_computed(view):
     """Return how many memories of a view have usable entries."""
     slots, documents = slots_of(view.nodes_with_label("Memory")), Documents(view)
-    indexed, computed = documents.values(slots), Computed(view, slots)
+    indexed, computed = documents.doc_values(slots), Computed(view, slots)
     for name in COLUMNS:
         np.testing.assert_array_equal(indexed[name], computed[name], err_msg=name)
     for name in ("has_changed", "is_coding", "is_excluded"):
