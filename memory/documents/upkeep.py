@@ -15,6 +15,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import uninterrupted
+from memoradb.core.clock import monotonic
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.background.job import Policy
@@ -71,13 +72,16 @@ class Upkeep:
         count = count if count <= NEW_MAX else 0
         if len(lacking) - count <= FEW or snapshot.store.builder is None:  # without threads, each call does a part
             count += FEW
-        else:
+        elif self._job.due_ns is None and not self._job.is_stepping:
             self._job.start()
         try:
             with uninterrupted():
                 _fill(snapshot, lacking[max(0, len(lacking) - count) :])
         except Exception as error:  # the caller needs no entry, and its commit must not seem to fail
             self._job.failed(error)
+        else:
+            if count >= len(lacking) and self._job.failure is not None:
+                self._job.succeeded()
 
     def follow(self, first_new: int) -> None:
         """Run ``catch_up`` after a commit, and prepare the full-text index for the next search."""
@@ -89,12 +93,12 @@ class Upkeep:
 
     def _step(self) -> float | None:
         """Make the newest entries that are lacking, since those are asked for most."""
-        snapshot = self._storage.store.snapshot()
+        started, snapshot = monotonic(), self._storage.store.snapshot()
         lacking = _lacking(snapshot)
         _fill(snapshot, lacking[max(0, len(lacking) - STEP) :])
         if lacking and (builder := snapshot.store.builder) is not None:
             builder.on_rebuilt()
-        return 0.0 if len(lacking) > STEP else None
+        return monotonic() - started if len(lacking) > STEP else None  # leaves half of the time to searches
 
 
 def _lacking(snapshot: Snapshot) -> BitMap:

@@ -279,7 +279,7 @@ class Reader:
         """
         turns, whole = self.turns, self._whole.view
         reply = turns.replies[number : number + 1]
-        beside = self._whole.values(reply)
+        beside = self._whole.doc_values(reply)
         before, after = beside["before"].item(), beside["after"].item()
         for neighbour in (before, after):
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:

@@ -71,6 +71,7 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now, zone=None)
     call.shares_nodes = call.is_by_model = call.is_by_window = False
     call.guarded = call.unguarded = call
+    call.once = lambda make, *arguments: make(call, *arguments)
     owner: Any = SimpleNamespace(person=None, notes={}, may_have_others=lambda: False)
     owner.state = SimpleNamespace(engine=SimpleNamespace(is_person=None))
     call.authors = Authors(owner)
