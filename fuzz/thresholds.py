@@ -273,6 +273,8 @@ TINY = {
     "storage.vector.scoring.PAIRS_MAX": 4,
     "storage.vector.shortlist.TIED_ROWS_MAX": 1,
     "storage.view.LISTED_TYPES_MAX": 2,
+    "storage.store.names.LISTED_MAX": 2,
+    "storage.text.corpus.SUBTRACTED_MAX": 1,
 }
 """The tiny value of each threshold, by the module that defines it.
 

@@ -21,7 +21,7 @@ from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.text.analyzer import origin_of_words
 from memoradb.storage.text.settings import LAYOUT
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.view import Direction, Element, GraphView
 
 from ..cache import snapshot_of
 from ..model.change_keys import OF_CHANGES
@@ -151,6 +151,21 @@ class Documents(dict[int, Stored | None]):
         if not np.count_nonzero(is_lacking):
             return records
         return Completed(records, is_lacking, Computed(self.view, slots.compress(is_lacking)))
+
+    def scan(self, slots: IntArray) -> DocValues:
+        """Return the ``doc_values`` of a whole corpus, which a serializable transaction must not compute either.
+
+        It counts as having read all that the entries are made from.
+        """
+        if type(view := self.view) is not Recorder or self._snapshot is None:
+            return self.doc_values(slots)
+        view.reads.label_sets(slots)
+        view.reads.expansion(slots, RULES.types, Direction.BOTH)
+        for key in RULES.keys:
+            view.reads.property(Element.NODE, slots, key)
+        for key, link in RULES.copied.items():
+            view.reads.property(Element.NODE, view.far_ends(slots, (link,), Direction.OUT), key)
+        return Documents(self._snapshot).doc_values(slots)
 
     def shown(self, slots: Sequence[int]) -> list[Shown]:
         """Return the fields of some memories' results that no question affects."""

@@ -61,7 +61,7 @@ class Work:
         monkeypatch.setattr(PropertyColumn, "gather", counted)
 
     def _note(self, frame, event, _):
-        if frame.f_code.co_name == "run" and frame.f_code.co_filename == layer.__file__:
+        if frame.f_code.co_name == "_respond" and frame.f_code.co_filename == layer.__file__:
             self._depth += {"call": 1, "return": -1}.get(event, 0)
         elif event == "call" and self._depth:
             self._count += 1

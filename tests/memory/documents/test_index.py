@@ -9,6 +9,7 @@ from msgspec import msgpack, structs
 
 import memoradb
 from memoradb.core.arrays import slots_of
+from memoradb.core.errors import MemoraDBError
 from memoradb.core.spaces import Spaces
 from memoradb.memory.documents import reader, upkeep
 from memoradb.memory.documents.fields import Shown, stored_of
@@ -250,3 +251,24 @@ def test_no_file_has_the_text_after_an_erasure(tmp_path):
     assert not [file for file in tmp_path.rglob("*") if file.is_file() and b"quokka" in file.read_bytes()]
     with memoradb.open(tmp_path / "store") as db:
         assert_whole(db)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "MATCH (m:Memory) SET m.pinned = true",
+        "MATCH (m:Memory) SET m:Decision",
+        "MATCH (s:Session) SET s.kind = 'coding'",
+        "MATCH ()-[r:ANSWERS]->() DELETE r",
+    ],
+)
+def test_a_serializable_scan_conflicts_over_what_the_entries_are_made_from(change):
+    with memoradb.open(None) as db:
+        db.memory.add([{"role": role, "content": "I ski"} for role in ("user", "assistant")], session="s")
+        slots = slots_of(db.storage.snapshot().nodes_with_label("Memory"))
+        transaction = db.storage.begin()
+        assert Documents(transaction.view).scan(slots)["prompt"].tolist() == [-1, slots[0]]
+        transaction.view.put_note("read", True)
+        db.execute(change)
+        with pytest.raises(MemoraDBError, match="Transient"):
+            transaction.commit()

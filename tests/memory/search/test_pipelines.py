@@ -81,7 +81,7 @@ READS = {
     "context": lambda db: db.memory.context(QUESTION, **HERE).text,
     "reminder": lambda db: db.memory.run(remind, {"prompt": QUESTION, **HERE}).text,
 }
-RECORDED_CALLS = {"recall": 2_970, "recall by a model": 4_690, "context": 18_870, "reminder": 5_750}
+RECORDED_CALLS = {"recall": 2_970, "recall by a model": 4_270, "context": 16_710, "reminder": 5_270}
 """The calls of the memory layer's functions in each read. Record a new number when a change is worth its cost."""
 MARGIN = 0.05
 
