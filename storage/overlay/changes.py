@@ -79,8 +79,6 @@ class RelationshipChunk(msgspec.Struct, frozen=True):
 
 
 _FIRST_ID: Final = attrgetter("first_id")
-_SCANNED_MAX: Final = 16
-"""The chunks up to which looking at each is faster than indexing their keys."""
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -97,6 +95,8 @@ class Chunks[C: _Chunk](Struct):
     """The first slot of each chunk."""
     sealed: int = 0
     """The number of leading chunks whose properties must stay as they are."""
+    keys: set[str] = field(default_factory=set)
+    """Every key for which a chunk has had a column. Most keys are not among them, which spares ``by_key``."""
     _keyed: dict[str, BitMap] = field(default_factory=dict)
     """For each key, the slots of the chunks that have a column for it, among the first ``_keyed_chunks``."""
     _keyed_chunks: int = 0
@@ -110,6 +110,7 @@ class Chunks[C: _Chunk](Struct):
     def append(self, chunk: C) -> None:
         """Append a chunk, which must start at ``top``."""
         self.items.append(chunk)
+        self.keys.update(chunk.properties)
         self.starts.append(chunk.start)
         self.top += chunk.count
 
@@ -126,6 +127,7 @@ class Chunks[C: _Chunk](Struct):
     def replace_at(self, place: int, chunk: C) -> None:
         """Replace a chunk by one with the same slots and at least the same keys."""
         self.items[place] = chunk
+        self.keys.update(chunk.properties)
         if place < self._keyed_chunks:
             self._note_keys(chunk)
 
@@ -152,15 +154,6 @@ class Chunks[C: _Chunk](Struct):
     def with_key(self, key: str) -> BitMap:
         """Return the slots of the chunks that have a column for ``key``. Do not modify the result."""
         return self.by_key().get(key, _NONE)
-
-    def may_have_key(self, key: str) -> bool:
-        """Return False if there are few chunks, and none has a column for ``key``. This spares ``by_key``."""
-        if len(self.items) > _SCANNED_MAX:
-            return True
-        for chunk in self.items:  # noqa: SIM110 - a generator would cost more than the test
-            if key in chunk.properties:
-                return True
-        return False
 
     def _note_keys(self, chunk: C) -> None:
         for key in chunk.properties:
@@ -283,7 +276,7 @@ class Changes:
     def has_written(self, key: str) -> bool:
         """Return whether this transaction may have written a property of an element that it has not deleted."""
         for element, chunks in ((Element.NODE, self.nodes), (Element.RELATIONSHIP, self.relationships)):
-            is_possible = chunks.may_have_key(key) or (self.patches and (element, key) in self.patches)
+            is_possible = key in chunks.keys or (self.patches and (element, key) in self.patches)
             if is_possible and not self.written(element, key).issubset(self.dead[element]):
                 return True
         return False
