@@ -220,7 +220,6 @@ TINY = {
     "storage.index.text_index.SEGMENT_LETTERS_MIN": 8,
     "storage.index.trigrams.LETTERS_MAX": 30,
     "storage.index.upkeep.TOGETHER_MIN": 1,
-    "storage.overlay.changes._SCANNED_MAX": 1,
     "storage.overlay.overlay.LIFTED_MIN": 1,
     "storage.overlay.patches.UNSORTED_PARTS_MAX": 2,
     "storage.overlay.read_set.RUN_ROWS_MIN": 2,

@@ -178,7 +178,7 @@ READERS = {
     "a web page": naming((), "a.html", f"<meta charset=utf-8><p>{NOTE}", as_memories),
     "an instruction file": naming((), "CLAUDE.md", f"- Always ask {NAME} first.\n", as_memories),
     "the web UI": naming((), "a.md", NOTE, uploaded),
-    "memory edit": Reader(("memory edit PATH",), "a.md", NOTE, lambda file: [*Export(file).documents.doc_values()]),
+    "memory edit": Reader(("memory edit PATH",), "a.md", NOTE, lambda file: [*Export(file).documents.values()]),
     "memory add": Reader(
         ("memory add MESSAGES", "memory add <"), "a.txt", f"User: {NOTE}", stored_by("memory add {}", MEMORIES)
     ),

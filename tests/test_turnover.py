@@ -62,6 +62,12 @@ BOUNDED = {
     "ThreadPool._threads": 50_000,
     # A job has its one thread only while it works.
     "Job._thread": 50_000,
+    # A checkpoint drops the corpus only if it replaces the segments.
+    "Cached.corpora": 5_000,
+    # These have the most recent words, up to their ``lru_cache`` size.
+    "memoradb.memory.conflicts.contradictions.stem": 4_000_000,
+    "memoradb.memory.conflicts.outlines._kind": 4_000_000,
+    "memoradb.memory.conflicts.outlines._term": 4_000_000,
 }
 """The most bytes of fields whose size goes up and down."""
 
@@ -91,6 +97,7 @@ SMALL_LIMITS = {
     "memory.activity.question_log.FILES_MAX": 2,
     "memory.activity.question_log.PROMPTS_MAX": 5,
     "server.hook.delivery.SESSIONS_MAX": 5,
+    "storage.documents.index.JOURNAL_MAX": 4,
     "storage.graph.adjacency.EARLY_FOLD_MIN": 16,
     "storage.graph.deletions.DELETIONS_KEPT": 16,
     "storage.history.log_records.NEWEST_BYTES_MAX": 1_000,
