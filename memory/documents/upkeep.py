@@ -35,8 +35,8 @@ FEW: Final = 64
 """The entries of older memories that a commit or a search makes itself. They take about 5 ms."""
 NEW_MAX: Final = 20_000
 """The most new memories whose entries a commit waits for."""
-STEP: Final = 512
-"""The entries that are made together."""
+STEP: Final = 256
+"""The entries that are made together. Each needs about 3 KB meanwhile."""
 
 _POLICY: Final = Policy("index", is_awaited=False)
 _RECORD: Final = np.dtype(list(RULES.columns), align=True)
