@@ -16,6 +16,7 @@ from typing import Any, Final, Protocol
 import memoradb
 from bench.memory.sessions import HOME, Session, begin
 from bench.memory.vectors import await_vectors, word_sums
+from bench.tantivy_texts import add_texts, open_index
 
 from .texts import Texts
 from .workload import STORES, Step, stored_texts
@@ -172,21 +173,14 @@ class Tantivy(System):
 
     def __init__(self, folder: Path, store: str) -> None:
         self._store = store
-        self._module = import_module("tantivy")
-        schema = self._module.SchemaBuilder().add_text_field("text", stored=True, tokenizer_name="en_stem").build()
-        self._index = self._module.Index(schema, str(folder))
+        self._index = open_index(folder)
         self._index.config_reader("manual")  # otherwise a thread reloads the index during a later search
 
     def fill(self, size: int) -> None:
         self._add(stored_texts(self._store, size))
 
     def _add(self, texts: Sequence[str]) -> None:
-        writer = self._index.writer(num_threads=1)
-        for text in texts:
-            writer.add_document(self._module.Document(text=text))
-        writer.commit()
-        writer.wait_merging_threads()
-        self._index.reload()
+        add_texts(self._index, texts)
 
     def _search(self, question: str) -> object:
         searcher = self._index.searcher()

@@ -14,6 +14,7 @@ from typing import Any, Final, Protocol
 import numpy as np
 
 import memoradb
+from bench.tantivy_texts import add_texts, open_index
 
 from .data import K, bucket
 from .sets import Matrix, VectorSet
@@ -234,21 +235,14 @@ class Tantivy(TextSystem):
     """One writer thread makes one segment, in which a document's address is its number."""
 
     def __init__(self, folder: Path) -> None:
-        self._module = import_module("tantivy")
-        schema = self._module.SchemaBuilder().add_text_field("text", stored=True, tokenizer_name="en_stem").build()
-        self._index = self._module.Index(schema, str(folder))
+        self._index = open_index(folder)
         self._searcher = self._index.searcher()
 
     def load_texts(self, data: VectorSet) -> None:
         self.add(data.texts)
 
     def add(self, texts: Iterable[str]) -> None:
-        writer = self._index.writer(num_threads=1)
-        for text in texts:
-            writer.add_document(self._module.Document(text=text))
-        writer.commit()
-        writer.wait_merging_threads()
-        self._index.reload()
+        add_texts(self._index, texts)
         self._searcher = self._index.searcher()
 
     def matches(self, words: str) -> list[int]:

@@ -23,7 +23,7 @@ from memoradb.storage.text.analyzer import origin_of_words
 from memoradb.storage.text.settings import LAYOUT
 from memoradb.storage.view import Direction, Element, GraphView
 
-from ..cache import snapshot_of
+from ..cache import note_reads, snapshot_of
 from ..model.change_keys import OF_CHANGES
 from .fields import KEYS, MARKS, Properties, Said, Shown, Stored, decode, decode_said, decode_shown, said_of, shown_of
 from .values import COLUMNS, VALUE_KEYS, Computed
@@ -161,8 +161,7 @@ class Documents(dict[int, Stored | None]):
             return self.doc_values(slots)
         view.reads.label_sets(slots)
         view.reads.expansion(slots, RULES.types, Direction.BOTH)
-        for key in RULES.keys:
-            view.reads.property(Element.NODE, slots, key)
+        note_reads(view, RULES.keys, slots)
         for key, link in RULES.copied.items():
             view.reads.property(Element.NODE, view.far_ends(slots, (link,), Direction.OUT), key)
         return Documents(self._snapshot).doc_values(slots)
