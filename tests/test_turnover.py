@@ -16,6 +16,7 @@ from time import monotonic
 import pytest
 
 import memoradb
+from memoradb.core.sections import catcher
 from memoradb.server.config import ServerConfig
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.hook import OPTIONS, serving
@@ -156,10 +157,10 @@ def opened(tmp_path, has_files):
 
 
 def module_globals():
-    """Leave out the open connections, which include those of other tests' servers. One case counts them instead."""
+    """Leave out what leads to other tests: pytest's signal handlers, and the connections, which one case counts."""
     modules = [module for name, module in list(sys.modules.items()) if name.startswith("memoradb.")]
     found = {f"{module.__name__}.{name}": value for module in modules for name, value in list(vars(module).items())}
-    return {name: value for name, value in found.items() if value is not traffic.connections}
+    return {name: value for name, value in found.items() if value is not traffic.connections and value is not catcher}
 
 
 def assert_nothing_grows(db, turn_over, roots=dict, may_grow=None, live=LIVE, rounds=ROUNDS):
