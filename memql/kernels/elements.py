@@ -27,6 +27,7 @@ from memoradb.core.columns import (
     node_column,
     take_or_null,
 )
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.errors import MemQLError
 from memoradb.core.name_sets import NameSets
 from memoradb.core.pieces import ITEMS, checked, paced
@@ -37,7 +38,7 @@ from memoradb.storage.view import Element
 from . import vectors
 from .grouping import rows_by_code
 from .membership import shared_list
-from .per_string import DerivedDictionary, Identity, Memo, remembered
+from .per_string import Identity, Memo, remembered
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context

@@ -20,9 +20,8 @@ from memoradb.core.columns import (
     TypedColumn,
     lift_column,
 )
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.errors import MemQLError
-
-from .per_string import DerivedDictionary
 
 TYPING: Final = "typing"
 """The name that disables ``typed`` and ``per_entry`` in ``Context.kernels_off``."""

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import all_true, as_index, distinct, distinct_places
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.encoded_strings import EncodedStrings
 from memoradb.core.values import Value
 
@@ -328,62 +329,6 @@ def unconverted(column: StringColumn, key: object = None) -> tuple[StringColumn,
     if len(fused) < FUSED_MAX:
         fused.add(key)
     return (column.source, column.converted.convert) if key in fused else (column, None)
-
-
-class DerivedDictionary:
-    """An append-only ``core.columns.Dictionary`` for the results of a string function."""
-
-    def __init__(self, strings: Sequence[str] = ()) -> None:
-        self._strings = list(strings)
-        self._codes = {s: i for i, s in enumerate(self._strings)}
-
-    def __len__(self) -> int:
-        return len(self._strings)
-
-    def intern_all(self, strings: Sequence[str]) -> IntArray:
-        """Return the codes of ``strings``, adding those that are new."""
-        codes, known = self._codes, self._strings
-        fresh = [s for s in dict.fromkeys(strings) if s not in codes]
-        codes.update(zip(fresh, range(len(known), len(known) + len(fresh)), strict=True))
-        known += fresh
-        return np.fromiter(map(codes.__getitem__, strings), np.int64, len(strings))
-
-    def string(self, code: int) -> str:
-        """Return the string with the given code."""
-        return self._strings[code]
-
-    def strings(self) -> Sequence[str]:
-        """Return all strings in code order."""
-        return self._strings
-
-    def decode(self, codes: list[int]) -> list[str]:
-        """Return the string for each code."""
-        strings = self._strings
-        return [strings[code] for code in codes]
-
-    def pieces(self, codes: NDArray[Any], as_bytes: bool) -> Iterator[list[str]]:
-        """Yield the strings of the codes in pieces, which are never encoded."""
-        for start in range(0, len(codes), RUN_STRINGS):
-            yield self.decode(codes[start : start + RUN_STRINGS].tolist())
-
-    def code(self, string: str) -> int:
-        """Return the code of ``string``, or -1 if it is absent."""
-        return self._codes.get(string, -1)
-
-    def ranks(self) -> IntArray:
-        """Return each string's rank in sort order, indexed by code."""
-        order = sorted(range(len(self._strings)), key=self._strings.__getitem__)
-        ranks = np.empty(len(order), np.int64)
-        ranks[order] = np.arange(len(order))
-        return ranks
-
-    def ranking_work(self) -> int:
-        """Return the number of strings, all of which ``ranks`` sorts."""
-        return len(self._strings)
-
-    def spend_unranked(self, work: int) -> int:
-        """Return zero, because ranks are not kept."""
-        return 0
 
 
 class Translation:

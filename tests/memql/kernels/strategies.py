@@ -6,9 +6,9 @@ import numpy as np
 from hypothesis import strategies as st
 
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.temporal import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef
-from memoradb.memql.kernels.per_string import DerivedDictionary
 
 integers = st.one_of(
     st.integers(-3, 3),

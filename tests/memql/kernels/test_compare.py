@@ -4,9 +4,10 @@ import numpy as np
 import pytest
 
 from memoradb.core.columns import ConstantColumn, StringColumn, lift
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.semantics import equals
 from memoradb.memql.kernels.compare import KERNELS, equal
-from memoradb.memql.kernels.per_string import DerivedDictionary, Memo
+from memoradb.memql.kernels.per_string import Memo
 from tests.memql.kernels.strategies import coded
 
 
