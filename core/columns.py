@@ -183,11 +183,11 @@ class RepeatedColumn(ListColumn):
 
     def used(self) -> tuple[Column, IntArray]:
         """Return the entries that some row has, and each row's position among them."""
-        used, codes = _renumbered(self.codes, len(self.entries))
+        used, codes = renumbered(self.codes, len(self.entries))
         return (self.entries if used is None else self.entries.take(used)), codes
 
 
-def _renumbered(codes: IntArray, count: int) -> tuple[IntArray | None, IntArray]:
+def renumbered(codes: NDArray[Any], count: int) -> tuple[IntArray | None, IntArray]:
     """Return those of ``count`` codes that occur, or None if all do, and each code's position among them."""
     if count == 1:
         return None, codes
@@ -577,12 +577,12 @@ class CodedLists(RaggedColumn):
 
     def used(self) -> tuple[RaggedColumn, IntArray]:
         """Return the entries that some row has, and each row's position among them."""
-        used, codes = _renumbered(self.codes, len(self.entries))
+        used, codes = renumbered(self.codes, len(self.entries))
         return (self.entries if used is None else self.entries.copied(used)), codes
 
     def as_repeated(self) -> Column:
         """Return the same rows as Python lists, each of which the column holds once."""
-        used, codes = _renumbered(self.codes, len(self.entries))
+        used, codes = renumbered(self.codes, len(self.entries))
         lists = self.entries.shared_values(np.arange(len(self.entries)) if used is None else used)
         return ListColumn(lists).take(codes)
 
@@ -794,6 +794,10 @@ def packed_values(column: Column) -> list[Value]:
 
 def packed(column: Column) -> Column:
     """Return a ``VectorColumn`` in which all is packed that can be, or ``column`` itself if nothing can."""
+    if isinstance(column, RaggedColumn):
+        child = column.spans()[0]
+        if isinstance(child, StringColumn) or (isinstance(child, TypedColumn) and child.kind is not Kind.FLOAT):
+            return column
     if isinstance(column, (ListColumn, RaggedColumn)):
         items = column.values()
         return column if PACKABLE.isdisjoint(map(type, items)) else pack_all(items) or column
@@ -856,7 +860,7 @@ def _concat_coded(lists: Sequence[RaggedColumn]) -> CodedLists:
     codes = np.concatenate([c.codes + start_of[c.entries] for c in coded])
     if len(sources) == 1:
         return CodedLists(codes, sources[0])
-    used, codes = _renumbered(codes, int(starts[-1]))
+    used, codes = renumbered(codes, int(starts[-1]))
     if used is not None:
         parts = np.split(used, used.searchsorted(starts[1:-1]))
         sources = [source.copied(part - start_of[source]) for source, part in zip(sources, parts, strict=True)]

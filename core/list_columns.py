@@ -12,10 +12,28 @@ from typing import Any, Final
 
 import numpy as np
 
-from .columns import Column, ConstantColumn, Kind, ListColumn, RaggedColumn, StringColumn, TypedColumn
+from .arrays import largest
+from .columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+    renumbered,
+)
 from .derived_dictionary import DerivedDictionary
 
+ITEMS_MAX: Final = 1_024
+"""The most items of a typed list. A longer one stays a Python object, which its readers share and need not decode."""
+
+TYPED_ROWS_MIN: Final = 16
+"""The number of lists from which a transaction and its changeset hold them as arrays."""
+
 _LISTS: Final = frozenset((list, NoneType))
+_ITEM_TYPES: Final = ({str}, {int}, set[type]())
 
 
 class TypedLists(RaggedColumn):
@@ -28,20 +46,20 @@ class TypedLists(RaggedColumn):
 
 
 def typed_lists(column: Column) -> TypedLists | None:
-    """Convert a column that has only such lists, all with one type of item, and perhaps nulls. Otherwise return None.
+    """Convert a column of such lists and nulls, with one type of item. Return None for any other column.
+
+    Strings get a dictionary that has no others, so the result can be kept or logged whatever becomes of its source.
 
     >>> typed_lists(ListColumn([["a", "b"], None, ["a"]])).child.codes.tolist()
     [0, 1, 0]
     >>> typed_lists(ListColumn([["a"], [1]]))
     """
-    if type(column) is TypedLists:
-        return column
     if isinstance(column, ConstantColumn):
-        one = typed_lists(ListColumn([column.value]))
+        one = _of_objects(ListColumn([column.value]))
         return one and typed_lists(one.copied(np.zeros(len(column), np.int64)))
     if isinstance(column, ListColumn):
         return _of_objects(column)
-    if not isinstance(column, RaggedColumn) or not len(column):
+    if not isinstance(column, RaggedColumn) or not len(column) or largest(column.spans()[2]) > ITEMS_MAX:
         return None
     offsets, mask = column.offsets, column.mask
     if mask is not None and (mask.all() or np.diff(offsets).compress(mask).any()):
@@ -50,28 +68,41 @@ def typed_lists(column: Column) -> TypedLists | None:
     return None if items is None else TypedLists(offsets - offsets.item(0), items, mask)
 
 
+def is_typed_list(value: Any) -> bool:
+    """Return whether a single value is a list that ``typed_lists`` would convert."""
+    return type(value) is list and len(value) <= ITEMS_MAX and set(map(type, value)) in _ITEM_TYPES  # pyright: ignore[reportUnknownArgumentType]
+
+
+def offsets_of(lengths: IntArray) -> IntArray:
+    """Return the offsets of lists with these lengths."""
+    offsets = np.zeros(len(lengths) + 1, np.int64)
+    np.cumsum(lengths, out=offsets[1:])
+    return offsets
+
+
 def _of_objects(column: ListColumn) -> TypedLists | None:
     lists: list[Any] = column.items
-    first = next((value for value in lists if value is not None), None)
-    if type(first) is not list or (first and type(first[0]) not in (str, int)):  # pyright: ignore[reportUnknownArgumentType]
+    first: Any = next(filter(None, lists), None)  # which rules out most other columns at once
+    if first is not None and (type(first) is not list or type(first[0]) not in (str, int)):  # pyright: ignore[reportUnknownArgumentType]
         return None
-    if not _LISTS.issuperset(map(type, lists)):
+    kinds = set(map(type, lists))
+    if list not in kinds or not kinds <= _LISTS:
+        return None
+    lengths = np.fromiter(map(length_hint, lists), np.int64, len(lists))  # 0 for null
+    if largest(lengths) > ITEMS_MAX:
         return None
     items = _typed_items(ListColumn(list(chain.from_iterable(filter(None, lists)))))
-    if items is None:
-        return None
-    offsets = np.zeros(len(lists) + 1, np.int64)
-    np.cumsum(np.fromiter(map(length_hint, lists), np.int64, len(lists)), out=offsets[1:])  # 0 for null
-    return TypedLists(offsets, items, column.nulls())
+    return None if items is None else TypedLists(offsets_of(lengths), items, column.nulls())
 
 
 def _typed_items(items: Column) -> StringColumn | TypedColumn | None:
     """Return strings as codes, and integers as an array. No items at all count as strings."""
-    if len(items) and (
-        isinstance(items, StringColumn) or (isinstance(items, TypedColumn) and items.kind is Kind.INTEGER)
-    ):
-        nulls = items.nulls()
-        return None if nulls is not None and nulls.any() else items
+    if len(items) and isinstance(items, StringColumn | TypedColumn):
+        if (nulls := items.nulls()) is not None and nulls.any():
+            return None
+        if isinstance(items, StringColumn):
+            return _with_own_dictionary(items)
+        return TypedColumn(Kind.INTEGER, items.data) if items.kind is Kind.INTEGER else None
     values: list[Any] = items.values()
     kinds = set(map(type, values))
     if kinds == {int}:
@@ -80,3 +111,10 @@ def _typed_items(items: Column) -> StringColumn | TypedColumn | None:
         return None
     dictionary = DerivedDictionary()
     return StringColumn(dictionary.intern_all(values).astype(np.int32), dictionary)
+
+
+def _with_own_dictionary(items: StringColumn) -> StringColumn:
+    count = len(items.dictionary)
+    used, codes = renumbered(items.codes, count)
+    strings = items.dictionary.strings()[:count] if used is None else items.dictionary.decode(used.tolist())
+    return StringColumn(codes.astype(np.int32, copy=False), DerivedDictionary(strings))

@@ -6,6 +6,7 @@ length, bounds the nesting depth, and raises ``CorruptionError`` for malformed d
 
 Hashes and old clients depend on the bytes of ``encode`` and ``encode_column``. Lists of floats therefore take the
 shorter form of ``packed_vectors`` only on request: in ``encode_packed_column``, or when given as ``Packed``.
+So do typed lists, in ``encode_typed_lists``.
 """
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
@@ -17,12 +18,14 @@ from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import DTypeLike, NDArray
 
 from .arrays import distinct
 from .codec import write_varint
-from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift, packed, with_packed
+from .columns import Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift, packed, with_packed
+from .derived_dictionary import DerivedDictionary
 from .errors import CorruptionError
+from .list_columns import TypedLists, offsets_of
 from .packed_vectors import VECTOR, narrowed
 from .pieces import HUGE, utf8
 from .serde_values import (
@@ -48,6 +51,7 @@ from .zones import ZoneDictionary
 _COLUMN_LIST, _COLUMN_INTEGER, _COLUMN_FLOAT, _COLUMN_BOOLEAN, _COLUMN_STRING, _COLUMN_VECTOR, _COLUMN_TEMPORAL = range(
     7
 )
+_COLUMN_TYPED_LISTS: Final = 7
 _NUMBERS: Final = frozenset((int, float, bool))
 _TYPED: Final = {
     Kind.INTEGER: (_COLUMN_INTEGER, "<i8"),
@@ -91,10 +95,22 @@ def _encode_temporals(out: bytearray, column: TemporalColumn) -> None:
         places[used] = np.arange(len(used))
         arrays = (*arrays[:-1], places.take(arrays[-1]))
     for data in arrays:
-        low, high = int(data.min()), int(data.max())
-        width = next(w for w in _WIDTHS if -(1 << 8 * w - 1) <= low and high < 1 << 8 * w - 1)
-        out.append(width)
-        out += data.astype(f"<i{width}").tobytes()
+        _write_integers(out, data)
+
+
+def _write_integers(out: bytearray, data: NDArray[Any]) -> None:
+    """Write an array in the narrowest integer type, after its width."""
+    low, high = int(data.min(initial=0)), int(data.max(initial=0))
+    width = next(w for w in _WIDTHS if -(1 << 8 * w - 1) <= low and high < 1 << 8 * w - 1)
+    out.append(width)
+    out += data.astype(f"<i{width}").tobytes()
+
+
+def _read_integers(reader: Reader, count: int, dtype: DTypeLike) -> NDArray[Any]:
+    width = reader.byte()
+    if width not in _WIDTHS or width > np.dtype(dtype).itemsize:
+        raise CorruptionError("An encoded column has integers of an unknown width.")
+    return np.frombuffer(reader.raw(count * width), f"<i{width}").astype(dtype)
 
 
 def _decode_temporals(reader: Reader) -> Column:
@@ -115,10 +131,7 @@ def _decode_temporals(reader: Reader) -> Column:
         zones = ZoneDictionary(entries)
     arrays: list[NDArray[Any]] = []
     for dtype in DTYPES[kind]:
-        width = reader.byte()
-        if width not in _WIDTHS or width > np.dtype(dtype).itemsize:
-            raise CorruptionError("An encoded column has integers of an unknown width.")
-        data = np.frombuffer(reader.raw(present * width), f"<i{width}")
+        data = _read_integers(reader, present, dtype)
         array = np.zeros(count, dtype)
         array[slice(None) if mask is None else ~mask] = data
         arrays.append(array)
@@ -147,6 +160,30 @@ def encode_packed_column(column: Column) -> bytes:
     if not isinstance(column, VectorColumn):
         return encode_column(column)
     return _encode_uniform(column) or _encode_values(column.packed_values())
+
+
+def encode_typed_lists(lists: TypedLists) -> bytes:
+    """Encode the lengths, with -1 for null, then the distinct strings, and then their codes or the integers."""
+    out, items, lengths = bytearray((_COLUMN_TYPED_LISTS,)), lists.child, np.diff(lists.offsets)
+    write_varint(out, len(lists))
+    _write_integers(out, lengths if lists.mask is None else lengths - lists.mask)
+    strings: list[Value] = list(items.dictionary.strings()) if isinstance(items, StringColumn) else []
+    out += encode_column(ListColumn(strings)) if strings else _encode_strings(np.zeros(0, np.int32), [])
+    _write_integers(out, items.codes if isinstance(items, StringColumn) else items.data)
+    return bytes(out)
+
+
+def _decode_typed_lists(reader: Reader) -> TypedLists:
+    lengths = _read_integers(reader, reader.varint(), np.int32)
+    offsets, mask = offsets_of(np.maximum(lengths, 0, dtype=np.int64)), lengths < 0
+    if reader.byte() != _COLUMN_STRING:
+        raise CorruptionError("An encoded column of lists lacks its strings.")
+    strings: list[Any] = _decode_strings(reader, reader.varint()).values()
+    data = _read_integers(reader, offsets.item(-1), np.int32 if strings else np.int64)
+    if strings and (len(set(strings) - {None}) < len(strings) or (data.view(np.uint32) >= len(strings)).any()):
+        raise CorruptionError("An encoded column of lists has wrong strings.")
+    items = StringColumn(data, DerivedDictionary(strings)) if strings else TypedColumn(Kind.INTEGER, data)
+    return TypedLists(offsets, items, mask if mask.any() else None)
 
 
 def _encode_uniform(column: VectorColumn) -> bytes | None:
@@ -288,6 +325,8 @@ def _column(reader: Reader) -> Column:
         return float_lists(matrix) or ListColumn(matrix.tolist())
     if form == _COLUMN_TEMPORAL:
         return _decode_temporals(reader)
+    if form == _COLUMN_TYPED_LISTS:
+        return _decode_typed_lists(reader)
     if form == _COLUMN_LIST:
         return with_packed(reader.packed_values(reader.count(1)))
     raise CorruptionError(f"Unknown column form {form} in encoded data.")

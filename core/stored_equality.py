@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .columns import BoolArray, Column, Kind, TypedColumn, lift_column, packed, packed_values
+from .columns import BoolArray, Column, Kind, RaggedColumn, TypedColumn, lift_column, packed, packed_values
 from .temporal_columns import TemporalColumn
 from .values import Value
 from .vector_columns import VectorColumn
@@ -56,9 +56,21 @@ def _are_same_present(ones: Column, others: Column) -> BoolArray:
         return _are_same_floats(ones.data, others.data) if ones.kind == Kind.FLOAT else ones.data == others.data
     if isinstance(ones, TemporalColumn) and isinstance(others, TemporalColumn):
         return _are_same_times(ones, others)
+    if isinstance(ones, RaggedColumn) and isinstance(others, RaggedColumn):
+        return _are_same_lists(ones, others)
     if isinstance(ones, VectorColumn) or isinstance(others, VectorColumn):
         ones, others = packed(ones), packed(others)
     return _are_same_items(packed_values(ones), packed_values(others))
+
+
+def _are_same_lists(ones: RaggedColumn, others: RaggedColumn) -> BoolArray:
+    lengths = ones.spans()[2]
+    same = lengths == others.spans()[2]
+    rows = np.flatnonzero(same & (lengths > 0))
+    if len(rows):
+        items, other_items = (lists.copied(rows).child for lists in (ones, others))
+        same[rows.repeat(lengths.take(rows))[~are_same(items, other_items)]] = False
+    return same
 
 
 def _are_same_floats(ones: NDArray[Any], others: NDArray[Any]) -> BoolArray:

@@ -274,6 +274,12 @@ TINY = {
     "storage.view.LISTED_TYPES_MAX": 2,
     "storage.store.names.LISTED_MAX": 2,
     "storage.text.corpus.SUBTRACTED_MAX": 1,
+    "core.list_columns.ITEMS_MAX": 3,
+    "core.list_columns.TYPED_ROWS_MIN": 1,
+    "storage.properties.items.RUN_ITEMS_MIN": 1,
+    "storage.properties.values.ITEMS_FREE": 4,
+    "storage.properties.values.ITEMS_MEAN_MAX": 2,
+    "storage.properties.values.LISTS_GATHERED_MIN": 1,
 }
 """The tiny value of each threshold, by the module that defines it.
 

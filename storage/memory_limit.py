@@ -30,11 +30,13 @@ from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.columns import (
     Column,
     ConstantColumn,
+    StringColumn,
     TypedColumn,
 )
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded, QueryMemoryExceeded
 from memoradb.core.footprint import stored_values_bytes, value_bytes
 from memoradb.core.limits import RESULT_OVERHEAD_BYTES
+from memoradb.core.list_columns import TypedLists
 from memoradb.core.machine import private_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.temporal_columns import TemporalColumn
@@ -435,6 +437,10 @@ def reservation_for(column: Column) -> int:
     count = len(column)
     if isinstance(column, (TypedColumn, TemporalColumn)):
         return count * VALUE_BYTES
+    if isinstance(column, TypedLists):
+        items = column.child
+        strings = items.dictionary.strings() if isinstance(items, StringColumn) else ()
+        return count * VALUE_BYTES + 8 * len(items) + stored_values_bytes(strings)
     if isinstance(column, VectorColumn):
         vectors = sum(layout.row_bytes * rows for layout, rows in column.layouts().items())
         return (

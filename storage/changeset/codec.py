@@ -15,8 +15,9 @@ from msgspec import structs
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.errors import CorruptionError
+from memoradb.core.list_columns import TYPED_ROWS_MIN, typed_lists
 from memoradb.core.serde import decode as decode_value
-from memoradb.core.serde import decode_column, encode_packed_column
+from memoradb.core.serde import decode_column, encode_packed_column, encode_typed_lists
 from memoradb.core.serde_values import ListWriter
 from memoradb.core.values import Value
 
@@ -46,13 +47,15 @@ def _ids(ids: IntArray) -> bytes:
     return np.ascontiguousarray(ids, "<i8").tobytes()
 
 
-def _columns(columns: Mapping[str, Column]) -> Value:
-    check_cancelled()
-    return {key: encode_packed_column(column) for key, column in columns.items()}
+def _with_typed_lists(column: Column) -> bytes:
+    lists = typed_lists(column) if len(column) >= TYPED_ROWS_MIN else None
+    return encode_packed_column(column) if lists is None else encode_typed_lists(lists)
 
 
-def encode(changeset: Changeset, prefix: bytes = b"") -> bytes:
+def encode(changeset: Changeset, prefix: bytes = b"", *, has_latest_format: bool = False) -> bytes:
     """Encode a changeset for the log, after a ``prefix``. Adding that afterwards would copy a large one.
+
+    Typed lists stay arrays only with ``has_latest_format``, since release 0.9.0 reads lists value by value.
 
     Raises:
         ArithmeticOverflow: an integer does not fit in 64 bits.
@@ -61,12 +64,18 @@ def encode(changeset: Changeset, prefix: bytes = b"") -> bytes:
     if changeset.origin is not None:
         prefix += join(encode_origin(changeset.origin), b"")
     body = compact.encode(changeset)
-    return prefix + body if body else _general(changeset, prefix)
+    if body:
+        return prefix + body
+    return _general(changeset, prefix, _with_typed_lists if has_latest_format else encode_packed_column)
 
 
-def _general(changeset: Changeset, prefix: bytes) -> bytes:
+def _general(changeset: Changeset, prefix: bytes, write: Callable[[Column], bytes]) -> bytes:
     """Write each part as soon as it is encoded, so that a large commit holds little more than its payload."""
     out = ListWriter(prefix)
+
+    def each_column(columns: Mapping[str, Column]) -> Value:
+        check_cancelled()
+        return {key: write(column) for key, column in columns.items()}
 
     def add_each(parts: Sequence[Any], as_value: Callable[[Any], Value]) -> None:
         out.begin_list(len(parts))
@@ -76,14 +85,14 @@ def _general(changeset: Changeset, prefix: bytes) -> bytes:
     out.begin_list(10 if changeset.notes else 9)
     out.add(FORMAT, depth=1)
     add_each(changeset.drop_indexes, str)
-    add_each(changeset.new_nodes, lambda n: [n.first_id, n.count, list(n.labels), _columns(n.properties)])
+    add_each(changeset.new_nodes, lambda n: [n.first_id, n.count, list(n.labels), each_column(n.properties)])
     add_each(
         changeset.new_relationships,
-        lambda r: [r.first_id, r.type, _ids(r.sources), _ids(r.targets), _columns(r.properties)],
+        lambda r: [r.first_id, r.type, _ids(r.sources), _ids(r.targets), each_column(r.properties)],
     )
     add_each(
         list(_divided(changeset.properties)),
-        lambda p: [p.element.value, p.key, _ids(p.ids), encode_packed_column(p.values)],
+        lambda p: [p.element.value, p.key, _ids(p.ids), write(p.values)],
     )
     add_each(changeset.labels, lambda x: [x.label, _ids(x.ids), x.remove])
     out.add(_ids(changeset.delete_relationships), depth=1)

@@ -285,13 +285,13 @@ class Purger:
         with checkpointer.paused():
             if not log.takes_checkpoints:  # its files would be taken for those of a removed checkpoint
                 raise StorageError("This member is receiving a checkpoint.")
-            base = scrub_beginning(engine.vfs, path, done.covered.erased, engine.cipher, done.checkpoint)
+            base = scrub_beginning(engine.vfs, path, done.covered.erased, engine.cipher, engine, done.checkpoint)
             clean = {number for number in manifest_numbers(engine.vfs, path) if number >= done.checkpoint}
             if checkpointer.retention.bytes is not None:
                 # Such a history moves on from checkpoint to checkpoint. Without them, it would jump to the present.
                 for old in readable_manifests(engine.vfs, path):
                     if (base or 0) < old.number < done.checkpoint:
-                        scrub_checkpoint(engine.vfs, path, old, done.covered.erased, engine.cipher)
+                        scrub_checkpoint(engine.vfs, path, old, done.covered.erased, engine.cipher, engine)
                         clean.add(old.number)
             engine.history.forget()
             remove_checkpoints(engine.vfs, path, clean if base is None else clean | {base})
@@ -333,7 +333,7 @@ class Purger:
 
         engine, vfs, folder = self._engine, self._engine.vfs, f"{path}/{PAST}"
         if vfs.exists(f"{folder}/metadata") or vfs.exists(f"{folder}/{UNPURGED}"):
-            base = scrub_beginning(vfs, folder, gone, engine.cipher)
+            base = scrub_beginning(vfs, folder, gone, engine.cipher, engine)
             vfs.make_directory(f"{folder}/metadata")
             remove_checkpoints(vfs, folder, set() if base is None else {base})
         Past(vfs, path, engine.uuid).rewrite(self._redacting(gone))

@@ -103,6 +103,9 @@ class Segments(Struct, frozen=True):
         return [part for part in restricted if part.members]
 
 
+_LISTS: Final = (Form.LIST, Form.TYPED_LIST)
+
+
 class Source:
     """Reads the values of an index's keys at a log position, while the writer continues."""
 
@@ -120,7 +123,7 @@ class Source:
 
     def typed(self, slots: IntArray) -> tuple[IntArray, list[Column]]:
         """Return those of ``slots`` whose values can be read as arrays, in the same order, and their columns."""
-        columns = [column for column in self._columns if column is not None and column.form is not Form.LIST]
+        columns = [column for column in self._columns if column is not None and column.form not in _LISTS]
         if len(columns) < len(self._columns):
             return slots[:0], []
         layouts = [column.layout for column in columns]
@@ -152,7 +155,8 @@ class Source:
 
     def lacks_string_order(self) -> bool:
         """Return whether a key has many strings, and no intact order of them in the latest checkpoint."""
-        dictionaries = (column.layout.values.state.dictionary for column in self._columns if column is not None)
+        strings = (column for column in self._columns if column is not None and column.form is Form.STRING)
+        dictionaries = (column.layout.values.state.dictionary for column in strings)
         large = (dictionary for dictionary in dictionaries if dictionary and len(dictionary) >= SEGMENT_ROWS_MIN)
         return any(dictionary.order.stored_codes() is None for dictionary in large)
 

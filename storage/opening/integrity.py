@@ -1,4 +1,4 @@
-"""Consistency checks of a store's labels, counts, adjacency and indexes.
+"""Consistency checks of a store's labels, counts, adjacency, lists and indexes.
 
 Derived structures are recomputed from the element tables and property columns and compared with the stored ones. Files
 are protected by checksums, so a mismatch indicates a bug or faulty memory.
@@ -52,6 +52,7 @@ def inconsistencies(
     yield from _elements(store)
     yield from _counts(store)
     yield from _adjacency(store)
+    yield from _typed_lists(store)
     yield from _string_orders(store)
     indexes = [index for index in store.indexes.values() if not isinstance(index, Postponed)]
 
@@ -136,6 +137,15 @@ def _adjacency(store: GraphStore) -> Iterator[str]:
                 np.array_equal(at.take(order), near.take(slots)) and np.array_equal(node.take(order), far.take(slots))
             ):
                 yield f"Following `{type}` {where} leads to other nodes than the table says."
+
+
+def _typed_lists(store: GraphStore) -> Iterator[str]:
+    """Check that each typed list refers to items and strings that exist."""
+    for columns in store.columns.values():
+        for key, column in columns.items():
+            values = column.layout.values
+            if (items := values.state.items) is not None and not items.are_valid(values.held_data()):
+                yield f"Property `{key}` has lists whose items do not exist."
 
 
 # --- indexes

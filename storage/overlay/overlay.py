@@ -27,6 +27,7 @@ from memoradb.core.columns import (
 from memoradb.core.errors import DeleteConnectedNode, EntityNotFound, SchemaError, TypeMismatch
 from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import PROPERTY_KEY_MAX
+from memoradb.core.list_columns import TYPED_ROWS_MIN, typed_lists
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import check_storable, is_property_key
 from memoradb.core.temporal_columns import TemporalColumn
@@ -393,6 +394,8 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
 
 def _checked(column: Column, key: str) -> Column:
     """Check that all values are storable, and convert them to a packed or typed column if possible."""
+    if len(column) >= TYPED_ROWS_MIN and (lists := typed_lists(column)) is not None:
+        return lists
     values = column.other_values() if isinstance(column, VectorColumn) else column.values()
     if len(values) == 1:
         check_storable(values[0], key)

@@ -18,6 +18,7 @@ from memoradb.core.columns import (
     lift,
     with_packed,
 )
+from memoradb.core.list_columns import TypedLists
 from memoradb.core.pieces import paced
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
@@ -148,7 +149,7 @@ def patched(column: Column, slots: IntArray, patches: Patches) -> Column:
 
 def _plain(values: Column) -> Column:
     """Return values as arrays, a list or a constant null. Other columns keep more alive, such as a dictionary."""
-    if isinstance(values, TypedColumn | TemporalColumn):
+    if isinstance(values, TypedColumn | TemporalColumn | TypedLists):
         return values
     if isinstance(values, ConstantColumn):
         if values.value is None:

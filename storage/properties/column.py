@@ -50,7 +50,7 @@ class Waste(Struct):
     bytes: int = 0
     """Size of the deleted elements' values outside arrays and dictionaries."""
     may_have_strings: bool = False
-    """Whether a string may have lost its last use since the dictionary was examined."""
+    """Whether a string, or the items of a list, may have lost their last use since the column was examined."""
 
 
 class PropertyColumn(ReadLater):
@@ -185,7 +185,7 @@ class PropertyColumn(ReadLater):
             return
         if value is None:
             self.waste.rows += 1
-        if old.__class__ is str:
+        if old.__class__ is str or old.__class__ is list:
             self.waste.may_have_strings = True
         if self._written is not None:
             self._written.add(slot)
@@ -230,7 +230,7 @@ class PropertyColumn(ReadLater):
             self.waste.rows += len(removed)
             if self._written is not None:
                 self._written |= removed
-        self.waste.may_have_strings |= self.form is Form.STRING
+        self.waste.may_have_strings |= self.form in (Form.STRING, Form.TYPED_LIST)
         self._own_all(held, bitmap_of(held))
         self.layout.write(slots, values, len(self.owners))
         self._rebuild_if_filled()
@@ -276,6 +276,11 @@ class PropertyColumn(ReadLater):
         """Give up slots at which no snapshot can read a value. The next rebuild leaves them out. Writer only."""
         self.owners -= slots
         self.stored, self._told_block = None, -1
+
+    def untype_lists(self) -> None:
+        """Give typed lists the form that release 0.9.0 reads, unless the column is stored as it is. Writer only."""
+        if self.stored is None or not (self.stored.sections or self.stored.small):
+            self.layout.values.untype_lists()
 
     def is_filled(self, share: int) -> bool:
         """Return whether a window would suit the column, yet one in ``share`` of its values is listed."""

@@ -10,7 +10,18 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    Kind,
+    ListColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+    lift,
+)
+from memoradb.core.list_columns import TypedLists, is_typed_list
 from memoradb.core.regions import allocate
 from memoradb.core.temporal_columns import (
     DTYPES,
@@ -29,6 +40,7 @@ from memoradb.core.zones import ZoneDictionary
 from ..disk.loads import LOADS
 from ..disk.section import Section, assembled, chunk_slice, place
 from .dictionary import LookedUp, StringDictionary
+from .items import Items
 from .pieces import decoded
 from .string_hashes import StringHashes
 from .string_order import StringOrder
@@ -48,6 +60,7 @@ class Form(IntEnum):
     LOCAL_DATETIME = 8
     TIME = 9
     DATETIME = 10
+    TYPED_LIST = 11
 
 
 TEMPORAL_KINDS = {Form[kind.name]: kind for kind in TemporalKind}
@@ -56,6 +69,7 @@ FORM_DTYPES: dict[Form, type] = {
     Form.FLOAT: np.float64,
     Form.BOOLEAN: np.bool_,
     Form.STRING: np.int32,
+    Form.TYPED_LIST: np.int64,
     **{form: DTYPES[kind][0] for form, kind in TEMPORAL_KINDS.items()},
 }
 VALUE_KINDS = {Form.INTEGER: Kind.INTEGER, Form.FLOAT: Kind.FLOAT, Form.BOOLEAN: Kind.BOOLEAN}
@@ -66,7 +80,7 @@ _FORMS: dict[type, Form] = {
     str: Form.STRING,
     **{TYPES[kind]: form for form, kind in TEMPORAL_KINDS.items()},
 }
-CLASSES: dict[Form, type] = {form: kind for kind, form in _FORMS.items()}
+CLASSES: dict[Form, type] = {form: kind for kind, form in _FORMS.items()} | {Form.TYPED_LIST: list}
 """The class of the values that fit each typed form."""
 PLAIN_FORMS: dict[type, Form] = {int: Form.INTEGER, float: Form.FLOAT, bool: Form.BOOLEAN, str: Form.STRING}
 """Forms that use a single array and follow from the Python type alone."""
@@ -89,6 +103,8 @@ class State(Struct, frozen=True):
     """Additional arrays of a multi-field temporal form, each as long as ``data``."""
     zones: ZoneDictionary | None = None
     """The time zone dictionary of a zoned temporal form."""
+    items: Items | None = None
+    """What the spans in the ``data`` of typed lists refer to. It has the same ``dictionary``."""
     writable: bool = False
     """True if the arrays are known to be writable, so that writes can skip the check."""
 
@@ -113,11 +129,12 @@ def started(form: Form) -> State:
     """Create an empty state of the given form."""
     if form is Form.LIST:
         return State(form, [])
-    dictionary = StringDictionary() if form is Form.STRING else None
+    dictionary = StringDictionary() if form in (Form.STRING, Form.TYPED_LIST) else None
+    items = None if dictionary is None or form is Form.STRING else Items(dictionary)
     kind = TEMPORAL_KINDS.get(form)
     rest = () if kind is None else tuple(np.zeros(0, np.int32) for _ in DTYPES[kind][1:])
     zones = ZoneDictionary() if kind in ZONED else None
-    return State(form, np.zeros(0, FORM_DTYPES[form]), np.zeros(0, np.bool_), dictionary, rest=rest, zones=zones)
+    return State(form, np.zeros(0, FORM_DTYPES[form]), np.zeros(0, np.bool_), dictionary, {}, rest, zones, items)
 
 
 def parts_of(name: str, sections: Sequence[Section]) -> list[Section]:
@@ -148,18 +165,22 @@ def read_state(
             slots = chunk.arrays["misfit_slots"].tolist()
             misfits.update(zip(slots, decoded(chunk.arrays["misfits"]), strict=True))
     strings = parts_of(f"{head.name}-strings", sections)
-    dictionary = StringDictionary.load(strings, head.metadata["strings"]) if form is Form.STRING else None
+    dictionary = StringDictionary.load(strings, head.metadata["strings"]) if "strings" in head.metadata else None
+    items = None
     if dictionary is not None:
         dictionary.order = order
         dictionary.hashes = hashes
         LOADS.note(dictionary.memory_bytes)
+        if form is Form.TYPED_LIST:
+            items = Items(dictionary)
+            items.load(f"{head.name}-items", sections, head.metadata["items"], head.metadata["coded"])
     kind = TEMPORAL_KINDS.get(form)
     parts = () if kind is None else DTYPES[kind][1:]
     rest = tuple(assembled(chunks, f"data_{i}", length, dtype) for i, dtype in enumerate(parts, 1))
     zones = None
     if kind in ZONED:
         zones = ZoneDictionary([(offset, name) for offset, name in decoded(head.arrays["zones"])])
-    return State(form, data, present, dictionary, misfits, rest, zones)
+    return State(form, data, present, dictionary, misfits, rest, zones, items)
 
 
 def form_of(values: Column) -> Form:
@@ -170,6 +191,8 @@ def form_of(values: Column) -> Form:
         return Form.STRING
     if isinstance(values, TemporalColumn):
         return Form[values.kind.name]
+    if isinstance(values, RaggedColumn):
+        return Form.TYPED_LIST if type(values) is TypedLists else Form.LIST
     items = [values.value] if isinstance(values, ConstantColumn) else values.values()
     kinds = set(map(type, items))
     kinds.discard(type(None))
@@ -184,8 +207,17 @@ def form_of(values: Column) -> Form:
 
 def form_for(value: Value) -> Form:
     """Choose the form that can store ``value``."""
+    if type(value) is list:
+        return Form.TYPED_LIST if is_typed_list(value) else Form.LIST
     form = _FORMS.get(type(value), Form.LIST)
     return Form.LIST if form in TEMPORAL_KINDS and not valid(value) else form
+
+
+def fits(state: State, value: Value) -> bool:
+    """Return whether the arrays of a typed form can store ``value``."""
+    if form_for(value) is not state.form:
+        return False
+    return state.items is None or not value or state.items.takes(are_strings=type(value[0]) is str)
 
 
 def codes_of(values: Column, dictionary: StringDictionary) -> NDArray[np.int32]:
@@ -207,7 +239,7 @@ def typed(column: ListColumn) -> Column:
 
 def numbers_in(state: State, value: Value) -> Sequence[Any] | None:
     """Return the array fields that represent ``value``, or None if the arrays cannot represent it."""
-    if value is None or form_for(value) is not state.form:
+    if value is None or state.items is not None or form_for(value) is not state.form:  # a list's old span is not known
         return None
     if state.form in TEMPORAL_KINDS:
         return numbers_of(value, state.zones)

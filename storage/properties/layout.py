@@ -10,7 +10,7 @@ from msgspec import Struct, field
 from pyroaring import BitMap
 
 from memoradb.core.arrays import is_run, slots_of
-from memoradb.core.columns import Column, IntArray, ListColumn, TypedColumn, lift, take_or_null
+from memoradb.core.columns import Column, IntArray, ListColumn, RaggedColumn, TypedColumn, lift, take_or_null
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.vector_columns import VectorColumn
 
@@ -118,12 +118,13 @@ class Layout(Struct, frozen=True):
         """Copy the next ascending batch from a column of this form into a new layout.
 
         Only the values themselves are copied: a null may hide a number, and strings and zones bring their dictionary.
+        The items of lists get new codes when they are written.
         """
         slots, values = without_nulls(slots, values)
         if not len(slots):
             return
         is_unzoned = isinstance(values, TemporalColumn) and values.zones is None
-        if not is_unzoned and not isinstance(values, TypedColumn | VectorColumn):
+        if not is_unzoned and not isinstance(values, TypedColumn | VectorColumn | RaggedColumn):
             values = lift(list(values.values()))
         if self.values.form is Form.EMPTY and _has_misfits(values, form):
             self.values.state = started(form)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from typing import Any, TypeAlias
 
 import numpy as np
+from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columns import BoolArray, IntArray, ListColumn
 from memoradb.core.serde import decode, encode, encode_column
 from memoradb.core.values import Value
 
@@ -15,7 +18,11 @@ from ..disk.section import Section, chunk_slice, chunks_of, consecutive
 from .dictionary import pack, part_starts
 from .extents import ExtentTable, read_extents
 from .forms import Form, started
+from .items import LENGTH_BITS, LENGTH_MASK, item_dtype
 from .pieces import BOUNDED
+
+_AreLost: TypeAlias = Callable[[NDArray[Any]], BoolArray]
+"""Tells by the ``data`` of some rows which of them refer to a lost file."""
 
 
 def patch_columns(folder: str, sections: dict[str, Section], lost: Collection[str]) -> list[str]:
@@ -63,7 +70,9 @@ def _patch_column(name: str, sections: dict[str, Section], lost: set[str]) -> bo
     if head.metadata["form"] != Form.LIST:
         _fill_chunks(head, sections)
         if "strings" in head.metadata:
-            _fill_strings(head, sections, lost)
+            is_lost = _fill_strings(head, sections, lost)
+            are_lost = _fill_items(head, sections, is_lost) if "items" in head.metadata else partial(_among, is_lost)
+            _make_null(head, sections, are_lost)
         return True
     if BOUNDED not in head.metadata:
         return False
@@ -100,8 +109,8 @@ def _fill_chunks(head: Section, sections: dict[str, Section]) -> None:
             sections[name] = Section(name, arrays, {"rows": rows, "form": int(form)})
 
 
-def _fill_strings(head: Section, sections: dict[str, Section], lost: Collection[str]) -> None:
-    """Replace the lost parts of a dictionary by empty strings, and make the rows that have their codes null."""
+def _fill_strings(head: Section, sections: dict[str, Section], lost: Collection[str]) -> BoolArray:
+    """Replace the lost parts of a dictionary by empty strings, and return a mask of their codes."""
     is_lost = np.ones(head.metadata["strings"], np.bool_)
     intact = _string_parts(f"{head.name}-strings", sections, lost)
     parts: list[tuple[int, Mapping[str, np.ndarray]]] = []
@@ -118,9 +127,37 @@ def _fill_strings(head: Section, sections: dict[str, Section], lost: Collection[
     for number, (first, arrays) in enumerate(parts):
         name = f"{head.name}-strings-{number}"
         sections[name] = Section(name, arrays, {"first": first})
+    return is_lost
+
+
+def _among(is_lost: BoolArray, codes: NDArray[Any]) -> BoolArray:
+    return is_lost.take(codes, mode="clip")
+
+
+def _fill_items(head: Section, sections: dict[str, Section], is_string_lost: BoolArray) -> _AreLost:
+    """Replace the lost chunks of the items of lists by zeros. Return the test for spans that have lost an item."""
+    count, are_strings = head.metadata["items"], head.metadata["coded"]
+    is_lost = np.zeros(count, np.bool_)
+    for chunk in chunks_of(count):
+        name, part = f"{head.name}-items-{chunk}", is_lost[chunk_slice(chunk, count)]
+        if name not in sections:
+            sections[name] = Section(name, {"items": np.zeros(len(part), item_dtype(are_strings))})
+            part[:] = True
+        elif are_strings:
+            part[:] = _among(is_string_lost, sections[name].arrays["items"])
+    places = np.flatnonzero(is_lost)
+
+    def are_lost(spans: IntArray) -> BoolArray:
+        starts = spans >> LENGTH_BITS
+        return places.searchsorted(starts) < places.searchsorted(starts + (spans & LENGTH_MASK))
+
+    return are_lost
+
+
+def _make_null(head: Section, sections: dict[str, Section], are_lost: _AreLost) -> None:
     for number in chunks_of(head.metadata["length"]):
         chunk = sections[f"{head.name}-{number}"]
-        present = chunk.arrays.get("present", True) & ~is_lost.take(chunk.arrays["data"], mode="clip")
+        present = chunk.arrays.get("present", True) & ~are_lost(chunk.arrays["data"])
         sections[chunk.name] = Section(chunk.name, {**chunk.arrays, "present": present}, chunk.metadata)
 
 

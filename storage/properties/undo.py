@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from pyroaring import BitMap
 
 from memoradb.core.clock import Clock
-from memoradb.core.columns import Column, ListColumn, StringColumn
+from memoradb.core.columns import Column, ListColumn, RaggedColumn, StringColumn
 from memoradb.core.footprint import column_bytes, stored_values_bytes, value_bytes
 from memoradb.core.limits import UNDO_AGE_MS_MAX, UNDO_BYTES_MAX
 from memoradb.core.pieces import spend
@@ -48,9 +48,10 @@ def block_bytes(old: Column) -> int:
     size = BLOCK_BYTES + 10 * len(old)  # each slot is in an array and in a bitmap
     if isinstance(old, ListColumn):
         return size + 8 * len(old) + stored_values_bytes(old.items)
-    if isinstance(old, StringColumn) and isinstance(dictionary := old.dictionary, StringDictionary):
+    strings = old.spans()[0] if isinstance(old, RaggedColumn) else old
+    if isinstance(strings, StringColumn) and isinstance(dictionary := strings.dictionary, StringDictionary):
         # The strings outlive a rebuild of their column.
-        size += dictionary.memory_bytes * min(len(old), len(dictionary)) // max(1, len(dictionary))
+        size += dictionary.memory_bytes * min(len(strings), len(dictionary)) // max(1, len(dictionary))
     return size + column_bytes(old)
 
 

@@ -20,6 +20,7 @@ from tests.storage import documents
 
 COUNT = campaigns.count(sample=100, soak=1_200)
 """In the soak, enough for stored index segments, and for several files of texts."""
+TAG = "UNWIND range(1, 700) AS i CREATE (:Tagged {tags: ['all', 't' + i % 7]})"
 TODAY = {"PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
 
 
@@ -103,11 +104,15 @@ def test_a_cluster_upgrades_under_writes_and_can_go_back_until_it_is_finalized(t
                 cluster.settle()
                 assert command("cluster", "transfer", str(member.number), "--data", str(member.data)).exit_code == 0
             with connected(cluster[1]) as db:
+                db.execute(TAG)  # which the last release must read from the log and from the checkpoint
                 db.execute("CALL db.checkpoint()")
+                db.execute(TAG)
             restart(cluster[1], installation_of(LAST_RELEASE))
             cluster.settle()
             assert f"Upgrade member 1 to format {FORMAT} first" in str(finalize(cluster[2]).exception)
         assert_whole(cluster[1], model)
+        with connected(cluster[1]) as db:
+            assert db.execute("MATCH (t:Tagged) WHERE 't3' IN t.tags RETURN count(*)").value() == 200
         with writing(cluster, model, choice):
             restart(cluster[1], TODAY)
             cluster.settle()

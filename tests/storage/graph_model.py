@@ -45,6 +45,7 @@ class Model:
 LABELS = ("A", "B", "C")
 TYPES = ("R", "S")
 KEYS = ("p", "q", "unique")
+LIST_KEYS = ("tags", "numbers")
 
 Row = tuple[int, int, int, str]
 """(source, target, relationship, type) by id."""
@@ -67,7 +68,7 @@ def check(view: GraphView, model: Model) -> None:
         node = model.nodes[identity]
         assert set(view.node_labels(slot)) == node.labels
         assert same(view.properties(Element.NODE, slot), node.properties)
-    for key in KEYS:
+    for key in (*KEYS, *LIST_KEYS):
         values = view.property(Element.NODE, slots, key).values()
         assert same(values, [model.nodes[i].properties.get(key) for i in ids])
     check_relationships(view, model, slots, by_slot)

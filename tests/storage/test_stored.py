@@ -25,6 +25,7 @@ from tests.storage.stored import (
     sample_documents,
     sample_features,
     sample_layouts,
+    sample_lists,
     sample_thinned,
     sample_types,
     sample_users,
@@ -91,6 +92,17 @@ def test_a_store_of_format_8_and_its_backup_keep_their_time_zone(source, tmp_pat
         memoradb.Backup(tmp_path / "backup").restore(tmp_path / "copy")
     with memoradb.open(tmp_path / ("db" if source == "db" else "copy"), create=False) as db:
         assert list(sample_zone.answers(db)) == expected
+
+
+@pytest.mark.parametrize("source", ["db", "backup"])
+def test_a_store_of_format_8_and_its_backup_keep_their_typed_lists(source, tmp_path):
+    expected = unpack(sample_lists.NAME, tmp_path)
+    if source == "backup":
+        memoradb.Backup(tmp_path / "backup").restore(tmp_path / "copy")
+    folder = tmp_path / ("db" if source == "db" else "copy")
+    with memoradb.open(folder, create=False) as db:
+        assert list(sample_lists.answers(db)) == expected
+    assert list(folder.glob("nodes/property-*-items-*")) and check(str(folder)).ok
 
 
 @WITH_MEMORIES

@@ -8,13 +8,14 @@ from collections.abc import Sequence
 import numpy as np
 
 from memoradb.core.columns import lift
+from memoradb.core.list_columns import ITEMS_MAX
 from memoradb.core.temporal import Date
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphWriter, IndexKind
-from tests.storage.graph_model import KEYS, LABELS, TYPES, Model, Node, Relationship, check
+from tests.storage.graph_model import KEYS, LABELS, LIST_KEYS, TYPES, Model, Node, Relationship, check
 from tests.storage.workload import index, open_engine
 
 VALUES: tuple[Value, ...] = (0, 1, 1.0, 2.5, -3, "a", "ab", "b", True, None, [1], Date(5), float("nan"), 1 << 40)
@@ -68,7 +69,7 @@ class World:
 
     def change(self, view: GraphWriter, model: Model) -> None:
         action = self.choice.choice(
-            (self.create, self.create, self.connect, self.set, self.set, self.label, self.delete)
+            (self.create, self.create, self.connect, self.set, self.set, self.set_lists, self.label, self.delete)
         )
         action(view, model)
 
@@ -79,6 +80,7 @@ class World:
         keys = choice.sample(KEYS, choice.randrange(3))
         pool = choice.choice(((0, 1, 7, None), ("a", "ab", None), (1.5, 2.5), VALUES))
         columns: dict[str, list[Value]] = {key: [choice.choice(pool) for _ in range(count)] for key in keys}
+        columns |= {key: self.lists(key, count) for key in choice.sample(LIST_KEYS, choice.randrange(3))}
         made = view.create_nodes(count, labels, {key: lift(items) for key, items in columns.items()})
         for i, identity in enumerate(view.ids(Element.NODE, made).tolist()):
             properties = {key: items[i] for key, items in columns.items() if items[i] is not None}
@@ -107,11 +109,31 @@ class World:
         choice = self.choice
         element = choice.choice(tuple(Element))
         table = model.nodes if element is Element.NODE else model.relationships
-        ids, slots = self.pick(view, element, sorted(table), choice.choice((1, 2, 20)))
+        ids, _ = self.pick(view, element, sorted(table), choice.choice((1, 2, 20)))
         key = choice.choice(KEYS)
-        values = [choice.choice(VALUES) for _ in ids]
-        if not ids:
-            return
+        if ids:
+            self._set(view, table, element, ids, key, [choice.choice(VALUES) for _ in ids])
+
+    def set_lists(self, view: GraphWriter, model: Model) -> None:
+        ids, _ = self.pick(view, Element.NODE, sorted(model.nodes), self.choice.choice((1, 2, 20, 300)))
+        key = self.choice.choice(LIST_KEYS)
+        if ids:
+            self._set(view, model.nodes, Element.NODE, ids, key, self.lists(key, len(ids)))
+
+    def lists(self, key: str, count: int) -> list[Value]:
+        """Return short lists of the key's items and nulls. Now and then one is long, or has other items."""
+        choice = self.choice
+        items = ("a", "", "é", f"new {choice.random()}") if key == "tags" else (0, -1, 1 << 40, choice.randrange(99))
+        made: list[Value] = [choice.choices(items, k=choice.randrange(4)) for _ in range(count)]
+        if choice.random() < 0.3:
+            made = [choice.choice((value, None)) for value in made]
+        if choice.random() < 0.15:
+            long = (choice.choices(items, k=length) for length in (200, ITEMS_MAX + 1))
+            made[choice.randrange(count)] = choice.choice((*long, [1, 2.5], [True], [7], ["7"], "text"))
+        return made
+
+    def _set(self, view, table, element: Element, ids: list[int], key: str, values: list[Value]) -> None:
+        slots = view.slots_of_ids(element, np.array(ids, np.int64))
         view.set_property(element, slots, key, lift(values))
         for identity, value in zip(ids, values, strict=True):
             table[identity].properties.pop(key, None)
@@ -166,7 +188,7 @@ class World:
                 self.reopen(clean=choice.random() < 0.5)
 
     def toggle_index(self) -> None:
-        label, key = self.choice.choice(LABELS), self.choice.choice(KEYS[:2])
+        label, key = self.choice.choice(LABELS), self.choice.choice((*KEYS[:2], *KEYS[:2], "tags"))
         name = f"{label}_{key}"
         with self.engine.begin() as transaction:
             if not transaction.view.drop_index(name, if_exists=True):

@@ -306,7 +306,7 @@ def test_deleted_numbers_are_not_read_to_weigh_them():
 
 @pytest.mark.parametrize(("kind", "dead", "searches"), [(str, [0], 1), (str, [], 0), (int, [0], 0)])
 def test_unused_strings_are_searched_only_after_a_string_is_lost(kind, dead, searches):
-    assert calls_to(Values.unused_string_bytes, is_rebuilt, column_with(map(kind, range(100))), dead) == searches
+    assert calls_to(Values.unused_bytes, is_rebuilt, column_with(map(kind, range(100))), dead) == searches
 
 
 def test_unused_strings_are_weighed_against_the_files_and_not_the_memory(monkeypatch):

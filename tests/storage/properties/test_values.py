@@ -48,7 +48,7 @@ def loaded(sections):
 @pytest.fixture
 def chunks(monkeypatch):
     """Use chunks of four rows."""
-    for module in ("disk.section", "properties.values"):
+    for module in ("disk.section", "properties.values", "properties.items"):
         monkeypatch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", 4)
 
 
@@ -61,7 +61,7 @@ def regions(chunks, monkeypatch):
 # --- reading
 
 
-@pytest.mark.parametrize("item", [1, "a", ["a"], VECTOR])
+@pytest.mark.parametrize("item", [1, "a", ["a"], b"a", VECTOR])
 def test_a_range_after_the_last_value_is_null(item):
     values = values_of([item, item])
     assert (values.is_null_in(0, 2), values.is_null_in(2, 9)) == (False, True)
@@ -166,7 +166,7 @@ def test_a_vector_that_is_written_singly_may_replace_another():
 
 
 def test_numbers_have_no_unused_strings():
-    assert values_of([1, 2]).unused_string_bytes([slots(0)]) == 0
+    assert values_of([1, 2]).unused_bytes([slots(0)]) == 0
 
 
 # --- checkpoints
@@ -231,7 +231,7 @@ def test_the_first_string_may_come_during_a_checkpoint():
 
 
 def test_a_list_leaves_memory_only_if_it_is_given_a_cache():
-    values = values_of([["a"], ["b"]])
+    values = values_of([b"a", b"b"])
     before = values.memory_bytes
     values.installed("p", dumped(values))
     assert values.memory_bytes == before
@@ -239,7 +239,7 @@ def test_a_list_leaves_memory_only_if_it_is_given_a_cache():
     assert values.memory_bytes == 0
 
 
-@pytest.mark.parametrize(("old", "new"), [(1, 2), (1, None), (["a"], ["b"])])
+@pytest.mark.parametrize(("old", "new"), [(1, 2), (1, None), (["a"], ["b"]), (b"a", b"b")])
 @pytest.mark.parametrize("is_late", [False, True])
 def test_a_write_before_or_during_a_checkpoint_outlasts_its_installation(regions, old, new, is_late):
     values = values_of([old] * 8)
@@ -275,7 +275,7 @@ def test_a_large_dictionary_is_read_from_its_own_sections(monkeypatch):
 
 @pytest.mark.parametrize(("items", "added"), [([VECTOR, "a"], None), ([VECTOR, VECTOR], "a"), (["a", 1], None)])
 def test_packing_an_old_list_keeps_the_values_that_are_no_vectors(items, added):
-    old = values_of([["a"], ["b"]])
+    old = values_of([b"a", b"b"])
     old.state.data[:], old.needs_packing = items, True
     values = loaded(dumped(old))
     values.append_one(2, added)

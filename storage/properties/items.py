@@ -1,0 +1,192 @@
+"""The items of a column's typed lists: one append-only array of integers, or of codes in the column's dictionary.
+
+A row holds the *span* of its list: the start and the length in one integer, so that a reader never sees half of a
+write. A changed list is appended again, and stays in memory until the next checkpoint. Its old items stay valid for
+readers until a rebuild of the column leaves them out.
+
+Readers take no locks. The writer publishes items before their span, and a reader takes the array after the spans.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.arrays import distinct, true_positions
+from memoradb.core.columns import (
+    SHARED_ITEMS_MIN,
+    BoolArray,
+    CodedLists,
+    IntArray,
+    Kind,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+)
+from memoradb.core.footprint import array_bytes
+from memoradb.core.growth import grown
+from memoradb.core.list_columns import TypedLists, offsets_of
+from memoradb.core.regions import CHUNK_ROWS, is_region
+from memoradb.core.values import Value
+
+from ..disk.loads import LOADS
+from ..disk.section import Section, assembled, chunk_slice, chunks_of, consecutive, place
+from .dictionary import StringDictionary
+
+LENGTH_BITS: Final = 16
+LENGTH_MASK: Final = (1 << LENGTH_BITS) - 1
+
+RUN_ITEMS_MIN: Final = 100
+"""The mean items in a run of adjacent lists from which copying each run is faster than gathering each item."""
+
+
+def item_dtype(are_strings: bool) -> type:
+    """Return the type of the array."""
+    return np.int32 if are_strings else np.int64
+
+
+class Items:
+    """The first item decides whether all are strings or integers. Single writer."""
+
+    def __init__(self, dictionary: StringDictionary) -> None:
+        self.dictionary = dictionary
+        self.array: NDArray[Any] = np.zeros(0, item_dtype(are_strings=True))
+        self.length = 0
+        self._sections: Sequence[Section] = ()
+        """The full chunks in the last checkpoint."""
+        self._mapped = 0
+        """The number of them that the array maps."""
+
+    @property
+    def are_strings(self) -> bool:
+        """Whether the items are codes."""
+        return self.array.itemsize == 4
+
+    @property
+    def memory_bytes(self) -> int:
+        """Memory used by the items, excluding the dictionary and what is mapped."""
+        array = self.array
+        return array_bytes(array[: max(0, self.length - CHUNK_ROWS * self._mapped * is_region(array))])
+
+    # --- reading
+
+    def item(self, span: int) -> list[Value]:
+        """Return one list."""
+        start, array = span >> LENGTH_BITS, self.array
+        found: list[Any] = array[start : start + (span & LENGTH_MASK)].tolist()
+        return self.dictionary.decode(found) if array.itemsize == 4 else found  # pyright: ignore[reportReturnType]
+
+    def gather(self, spans: IntArray, mask: BoolArray | None) -> RaggedColumn:
+        """Copy some lists. Where ``mask`` is true, the result is null and the span is ignored."""
+        if mask is not None:
+            spans = np.where(mask, 0, spans)
+        lengths = spans & LENGTH_MASK
+        offsets = offsets_of(lengths)
+        if offsets.item(-1) > SHARED_ITEMS_MIN * len(spans):  # an expansion may ask for one long list in every row
+            keys = spans if mask is None else spans - mask
+            if 2 * len(entries := distinct(keys)) <= len(keys):
+                return CodedLists(
+                    entries.searchsorted(keys), self.gather(entries, None if mask is None else entries < 0)
+                )
+        items = self._copied(spans >> LENGTH_BITS, lengths, offsets)
+        child = StringColumn(items, self.dictionary) if items.itemsize == 4 else TypedColumn(Kind.INTEGER, items)
+        return RaggedColumn(offsets, child, mask)
+
+    def of(self, spans: IntArray) -> NDArray[Any]:
+        """Return the items of some lists, one after the other."""
+        lengths = spans & LENGTH_MASK
+        return self._copied(spans >> LENGTH_BITS, lengths, offsets_of(lengths))
+
+    def are_valid(self, spans: IntArray) -> bool:
+        """Return whether some spans lie within the items, and all codes within the dictionary."""
+        ends, items = (spans >> LENGTH_BITS) + (spans & LENGTH_MASK), self.array[: self.length]
+        if spans.min(initial=0) < 0 or ends.max(initial=0) > self.length:
+            return False
+        return not (self.are_strings and len(items)) or 0 <= items.min() <= items.max() < len(self.dictionary)
+
+    def _copied(self, starts: IntArray, lengths: IntArray, offsets: IntArray) -> NDArray[Any]:
+        array, count = self.array, offsets.item(-1)
+        if not count:
+            return array[:0].copy()
+        shifts, firsts = starts - offsets[:-1], offsets[:-1]
+        if not lengths.all():  # an empty list interrupts no run
+            rows = true_positions(lengths > 0)
+            shifts, firsts = shifts.take(rows), firsts.take(rows)
+        runs = np.append(0, true_positions(shifts[1:] != shifts[:-1]) + 1)
+        shifts, bounds = shifts.take(runs), np.append(firsts.take(runs), count)
+        if count < RUN_ITEMS_MIN * len(runs):
+            return array.take(np.arange(count) + shifts.repeat(np.diff(bounds)))
+        each = zip(shifts.tolist(), pairwise(bounds.tolist()), strict=True)
+        return np.concatenate([array[start + shift : stop + shift] for shift, (start, stop) in each])
+
+    # --- writing
+
+    def takes(self, are_strings: bool) -> bool:
+        """Return whether strings, or else integers, may be added."""
+        return are_strings == self.are_strings or not self.length
+
+    def add(self, items: list[Any]) -> int:
+        """Append one list that it ``takes``, and return its span."""
+        if not items:
+            return 0
+        are_strings = type(items[0]) is str
+        return self._extend(self.dictionary.intern_few(items) if are_strings else items, are_strings) | len(items)
+
+    def add_all(self, lists: TypedLists) -> IntArray:
+        """Append lists that it ``takes``, and return their spans."""
+        items, offsets = lists.child, lists.offsets
+        if not len(items):
+            return np.zeros(len(lists), np.int64)
+        if isinstance(items, StringColumn):
+            codes = np.array(self.dictionary.intern_all(items.dictionary.strings()), np.int32)
+            first = self._extend(codes.take(items.codes), are_strings=True)
+        else:
+            first = self._extend(items.data, are_strings=False)
+        return first + (offsets[:-1] << LENGTH_BITS) + np.diff(offsets)
+
+    def _extend(self, items: Sequence[int] | NDArray[Any], are_strings: bool) -> int:
+        """Append items, and return the span of an empty list at the first."""
+        start = self.length
+        stop = start + len(items)
+        array = grown(self.array if start else np.zeros(0, item_dtype(are_strings)), stop, start)
+        array[start:stop] = items
+        if array is not self.array:
+            LOADS.note(array[: CHUNK_ROWS * self._mapped].nbytes)  # a copy of what was mapped
+            self.array, self._mapped = array, 0
+        self.length = stop
+        return start << LENGTH_BITS
+
+    # --- checkpoints
+
+    def dump(self, name: str, count: int) -> Iterator[Section]:
+        """Yield a section for each chunk of the first ``count`` items. The writer may run concurrently."""
+        for chunk in chunks_of(count):
+            known = self._sections[chunk] if chunk < len(self._sections) else None
+            if known is not None and known.name == f"{name}-{chunk}":
+                yield known
+            else:
+                yield Section(f"{name}-{chunk}", {"items": self.array[chunk_slice(chunk, count)]})
+
+    def installed(self, name: str, written: Sequence[Section], count: int) -> None:
+        """Map the full chunks among the sections that were just written. Writer only."""
+        sections = _chunks(name, written)
+        self._sections = sections[: count // CHUNK_ROWS]
+        if is_region(self.array):
+            for chunk in range(self._mapped, len(self._sections)):
+                place(sections[chunk], "items", self.array[chunk_slice(chunk, count)], trusted=True)
+            self._mapped = len(self._sections)
+
+    def load(self, name: str, stored: Sequence[Section], count: int, are_strings: bool) -> None:
+        """Fill new items from the sections that ``dump`` gave, which are among those ``stored``."""
+        sections = _chunks(name, stored)
+        self.array, self.length = assembled(sections, "items", count, item_dtype(are_strings)), count
+        self._sections = sections[: count // CHUNK_ROWS]
+        self._mapped = len(self._sections)
+
+
+def _chunks(name: str, sections: Sequence[Section]) -> list[Section]:
+    return consecutive({section.name: section for section in sections}, name)
