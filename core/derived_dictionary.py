@@ -9,7 +9,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from .columns import IntArray
+from .columns import IntArray, ListColumn, StringColumn
 
 PIECE_STRINGS: Final = 8_192
 """The most strings in a piece, after which a reader checks for cancellation."""
@@ -20,6 +20,7 @@ class DerivedDictionary:
 
     def __init__(self, strings: Sequence[str] = ()) -> None:
         self._strings = list(strings)
+        self._ranks: IntArray = np.zeros(0, np.int64)
 
     @cached_property
     def _codes(self) -> dict[str, int]:
@@ -35,6 +36,19 @@ class DerivedDictionary:
         codes.update(zip(fresh, range(len(known), len(known) + len(fresh)), strict=True))
         known += fresh
         return np.fromiter(map(codes.__getitem__, strings), np.int64, len(strings))
+
+    def encode(self, values: Sequence[Any]) -> StringColumn:
+        """Return strings and nulls as a column of this dictionary, adding the strings that are new.
+
+        >>> DerivedDictionary(["a"]).encode(["b", None, "a"]).codes.tolist()
+        [1, -1, 0]
+        """
+        nulls = ListColumn(list(values)).nulls()
+        if nulls is None:
+            return StringColumn(self.intern_all(values).astype(np.int32), self)
+        codes = np.full(len(values), -1, np.int32)
+        codes[~nulls] = self.intern_all([value for value in values if value is not None])
+        return StringColumn(codes, self)
 
     def string(self, code: int) -> str:
         """Return the string with the given code."""
@@ -60,15 +74,17 @@ class DerivedDictionary:
 
     def ranks(self) -> IntArray:
         """Return each string's rank in sort order, indexed by code."""
-        order = sorted(range(len(self._strings)), key=self._strings.__getitem__)
-        ranks = np.empty(len(order), np.int64)
-        ranks[order] = np.arange(len(order))
-        return ranks
+        if self.ranking_work():
+            order = sorted(range(len(self._strings)), key=self._strings.__getitem__)
+            ranks = np.empty(len(order), np.int64)
+            ranks[order] = np.arange(len(order))
+            self._ranks = ranks
+        return self._ranks
 
     def ranking_work(self) -> int:
-        """Return the number of strings, all of which ``ranks`` sorts."""
-        return len(self._strings)
+        """Return the number of strings that ``ranks`` would sort: all of them, unless none was added since."""
+        return 0 if len(self._ranks) == len(self._strings) else len(self._strings)
 
     def spend_unranked(self, work: int) -> int:
-        """Return zero, because ranks are not kept."""
+        """Return zero, because ranks are not kept for later statements."""
         return 0

@@ -19,13 +19,13 @@ ROWS_MIN: Final = 1_024
 """The minimum number of rows in the first batch for the fast path to pay off."""
 
 CODES_SHARE: Final = 4
-"""The maximum number of dictionary entries per row of the first batch; limits the waste on unused states."""
+"""The maximum number of dictionary entries per row so far; limits the waste on unused states."""
 
 
 class CodedGroups:
     """Maps dictionary codes to groups: null is group 0, and a string's group is its code plus one."""
 
-    __slots__ = ("_dictionary", "_order", "_seen")
+    __slots__ = ("_dictionary", "_order", "_rows", "_seen")
 
     def __init__(self, column: StringColumn) -> None:
         self._dictionary = column.dictionary
@@ -33,6 +33,7 @@ class CodedGroups:
         """A mask of the groups that have received rows."""
         self._order: list[IntArray] = []
         """Those groups, in order of first appearance."""
+        self._rows = 0
 
     @staticmethod
     def of(keys: Sequence[Column]) -> CodedGroups | None:
@@ -48,12 +49,15 @@ class CodedGroups:
         return len(self._seen)
 
     def assign(self, keys: Sequence[Column]) -> IntArray | None:
-        """Return each row's group, or None if the column's encoding changed or the dictionary grew."""
+        """Return each row's group, or None if the column's encoding changed or the dictionary grew too large."""
         column = keys[0]
         if not isinstance(column, StringColumn) or column.dictionary is not self._dictionary:
             return None
-        if len(self._dictionary) >= self.count:
-            return None
+        self._rows += len(column)
+        if (more := len(self._dictionary) + 1 - self.count) > 0:  # the dictionary of a function's results grows
+            if len(self._dictionary) > CODES_SHARE * self._rows:
+                return None
+            self._seen = np.append(self._seen, np.zeros(more, np.bool_))
         groups = column.codes.astype(np.int64)
         groups += 1
         seen = self._seen.take(groups)
