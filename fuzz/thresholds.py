@@ -280,6 +280,9 @@ TINY = {
     "storage.properties.values.ITEMS_FREE": 4,
     "storage.properties.values.ITEMS_MEAN_MAX": 2,
     "storage.properties.values.LISTS_GATHERED_MIN": 1,
+    "memql.kernels.per_value.ROWS_PER_VALUE_MIN": 1,
+    "memql.kernels.per_value.ENTRIES_PER_ROW_MAX": 1,
+    "memql.kernels.per_value.MEMORY_SHARE": 1 << 23,
 }
 """The tiny value of each threshold, by the module that defines it.
 

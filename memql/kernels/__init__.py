@@ -10,10 +10,11 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
 - ``bounds``, ``score_bounds``: similarities that are computed exactly only for the rows that need it.
 - ``vector_matrices``: reads vector arguments as matrices; ``vector_conversion`` rounds vectors.
 - ``large``: lists the kernels for large batches only, which are in ``list_functions`` and ``temporal_functions``.
-- ``operands``: types columns of Python values, and evaluates repeated values once.
+- ``operands``: types columns of Python values.
+- ``per_value``: evaluates any pure function once for each distinct value of its coded arguments.
 - ``elements``: the kernels for ``id``, ``labels`` and other functions of nodes and relationships.
-- ``per_string``: evaluates string functions once per distinct string. ``long_texts`` serves strings that have no
-  dictionary, and ``byte_search`` tests both kinds as bytes.
+- ``per_string``: serves the string kernels, which need not decode a dictionary. ``long_texts`` serves strings that
+  have no dictionary, and ``byte_search`` tests both kinds as bytes.
 - ``grouping``: groups and sorts one batch.
 - ``group_numbers``, ``integer_table``, ``wide_keys``: hash tables that group across batches.
 """

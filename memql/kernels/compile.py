@@ -53,7 +53,8 @@ from ..unknown_parts import TEMPORAL_TYPES, describe_unknown_part
 from . import boolean, bounds, compare, elements, lists, numeric, paths, strings, vectors
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
-from .operands import TYPING, UNTYPED, per_entry, typed
+from .operands import TYPING, UNTYPED, typed
+from .per_value import PER_VALUE, coded_arguments, per_value, precedes_kernels
 from .repeated import REPEATED, SHARED, key_of, repeated
 from .score_bounds import SCORES, bounded
 
@@ -433,8 +434,10 @@ def property_column(column: Column, key: str, context: Context) -> Column:
         return parts
     if isinstance(column, DurationColumn) and (parts := column.component(key)) is not None:
         return parts
-    if isinstance(column, RepeatedColumn) and context.kernels != "never" and TYPING not in context.kernels_off:
-        found = per_entry([column], lambda entries, _: property_column(entries[0], key, context))
+    if isinstance(column, RepeatedColumn) and context.kernels != "never" and PER_VALUE not in context.kernels_off:
+        found = per_value(
+            key, [column], lambda some, _: property_column(some[0], key, context), context, reads_graph=True
+        )
         if found is not None:
             return found
     values = column.values()
@@ -588,7 +591,6 @@ def _rand(scalar: Evaluator) -> Evaluator:
     return evaluate
 
 
-_ENCODED: Final = frozenset((CodedLists, ElementIds))
 _REMEMBERING = compare.REMEMBERING | strings.KERNELS.keys() | {"size"}
 
 
@@ -598,7 +600,8 @@ def kernel_names() -> tuple[str, ...]:
 
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
     names = dict.fromkeys(name for table in tables for name in table)
-    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING, lists.BY_ITEM, paths.DEEP_PATHS)
+    others = ("rand", numeric.NUMERIC, REPEATED, TYPING, PER_VALUE, lists.BY_ITEM, paths.DEEP_PATHS)
+    return (*names, *large.GROUPS, *others)
 
 
 def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False) -> Evaluator:
@@ -608,7 +611,8 @@ def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False)
     reads_graph, switch = name in elements.KERNELS, numeric.NUMERIC if name in numeric.KERNELS else name
     if definition is not None and definition.kernel is not None:
         kernel, reads_graph = definition.kernel, True
-    pure = None if definition is None or definition.volatile else partial(apply_scalar, definition)
+    is_pure = definition is not None and not definition.volatile
+    needs_context = definition is not None and definition.needs_context
     reads_bounds = name in bounds.MONOTONE or name in bounds.COMPARISONS
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -616,25 +620,29 @@ def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False)
         if is_bounded and batch.length >= context.kernel_rows_min:
             if (found := bounded(name, columns, partial(apply, context=context))) is not None:
                 return found
-        return apply_to_entries(columns, batch.length, context)
+        if is_pure and batch.length >= max(1, context.grouping_rows_min) and PER_VALUE not in context.kernels_off:
+            if coded := coded_arguments(columns):
+                return apply_coded(columns, coded, batch.length, context)
+        return apply(columns, batch.length, context)
 
-    def apply_to_entries(columns: list[Column], length: int, context: Context) -> Column:
-        if length >= context.grouping_rows_min and RepeatedColumn in map(type, columns):
-            if pure is not None and TYPING not in context.kernels_off:
-                found = per_entry(columns, partial(apply, context=context))
-                if found is not None:
-                    return found
-        return apply(columns, length, context)
+    def apply_coded(columns: list[Column], coded: list[Column], length: int, context: Context) -> Column:
+        is_first = precedes_kernels(coded, kernel is not None)
+        if not is_first and (found := apply_kernels(columns, length, context)) is not None:
+            return found
+        found = per_value(evaluate, columns, partial(apply, context=context), context, reads_graph=needs_context)
+        if found is not None:
+            return found
+        return apply(columns, length, context) if is_first else apply_function(columns, length, context)
 
     def apply(columns: list[Column], length: int, context: Context) -> Column:
-        if length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
-            if pure is not None:
-                found = elements.per_list(columns, pure, context)
-                if found is not None:
-                    return found
+        found = apply_kernels(columns, length, context)
+        return apply_function(columns, length, context) if found is None else found
+
+    def apply_kernels(columns: list[Column], length: int, context: Context) -> Column | None:
+        if length >= context.kernel_rows_min and ElementIds in map(type, columns):
             columns = elements.as_integers(name, columns, context.memo)
         operands = columns
-        is_large = length >= context.grouping_rows_min and length > 0 and pure is not None
+        is_large = length >= context.grouping_rows_min and length > 0 and is_pure
         if is_large and not UNTYPED.isdisjoint(map(type, columns)) and TYPING not in context.kernels_off:
             if kernel is not None or _large_kernel(name) is not None:
                 operands = list(map(typed, columns))
@@ -650,11 +658,12 @@ def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False)
                 found = kernel(*operands, memo=context.memo) if remembers else kernel(*operands)
             if found is not None:
                 return found
-        if is_large and (found := _apply_large(name, operands, context)) is not None:
-            return found
-        if is_large and CodedLists in map(type, columns):
-            columns = [c.as_repeated() if isinstance(c, CodedLists) else c for c in columns]
-            return apply_to_entries(columns, length, context)
+        return _apply_large(name, operands, context) if is_large else None
+
+    def apply_function(columns: list[Column], length: int, context: Context) -> Column:
+        if length >= max(1, context.grouping_rows_min) and kernel is not None and CodedLists in map(type, columns):
+            # Some kernels, such as those of vectors, take lists only as objects.
+            return apply([c.as_repeated() if isinstance(c, CodedLists) else c for c in columns], length, context)
         function = definition if definition is not None else context.functions.lookup(name)
         assert function is not None, name
         if function.external:

@@ -1,13 +1,11 @@
-"""Kernels for the functions of nodes and relationships, and for calls on their encoded results."""
+"""Kernels for the functions of nodes and relationships, and for comparisons of element ids."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
 from itertools import accumulate, chain
-from math import prod
-from operator import is_
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -28,9 +26,8 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.errors import MemQLError
 from memoradb.core.name_sets import NameSets
-from memoradb.core.pieces import ITEMS, checked, paced
+from memoradb.core.pieces import checked, paced
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element
@@ -42,8 +39,6 @@ from .per_string import Identity, Memo, remembered
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
-
-_Scalar: TypeAlias = Callable[[list[Column], int, "Context"], Column]
 
 _ELEMENTS: Final = {Kind.NODE: Element.NODE, Kind.RELATIONSHIP: Element.RELATIONSHIP}
 _POWERS: Final = 10 ** np.arange(18)
@@ -79,7 +74,7 @@ def _kernel(
 def _names(names: Sequence[str], context: Context) -> StringColumn:
     """Encode names with one dictionary per statement, so that codes are comparable across batches."""
     dictionary: DerivedDictionary = remembered(context.memo, _names, DerivedDictionary)
-    return StringColumn(dictionary.intern_all(names).astype(np.int32), dictionary)
+    return dictionary.encode(names)
 
 
 def _lists(found: NameSets, context: Context) -> Column:
@@ -92,8 +87,6 @@ def _lists(found: NameSets, context: Context) -> Column:
 
 
 def _labels(element: Element, slots: IntArray, context: Context) -> Column:
-    if len(slots) >= ITEMS:  # grouping is fastest if the dictionary does not grow in later batches
-        remembered(context.memo, _labels, lambda: _names(["", *context.view.statistics.labels()], context))
     return _lists(context.view.labels_of(slots), context)
 
 
@@ -139,49 +132,6 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
     "index": _subscript,
 }
 """The kernels by name. Each takes the statement's ``context`` after its column arguments."""
-
-
-def per_list(columns: list[Column], evaluate: _Scalar, context: Context) -> Column | None:
-    """Evaluate a pure function once per combination of lists, if all arguments are constants or sets of names."""
-    coded = [column for column in columns if type(column) is CodedLists]
-    if not {CodedLists, ConstantColumn}.issuperset(map(type, columns)):
-        return None
-    if not all(isinstance(names := lists.entries.child, StringColumn) and len(names) <= len(lists) for lists in coded):
-        return None  # other lists may be long, and their kernels need no objects
-    inputs = [c.entries if isinstance(c, CodedLists) else c.item(0) for c in columns]
-    last = context.memo.get(evaluate)
-    if last is None or not all(map(is_, inputs, last[0])):
-        found = _combinations(columns, [len(lists.entries) for lists in coded], evaluate, context)
-        if found is None:
-            return None
-        last = context.memo[evaluate] = (inputs, found)
-    codes = coded[0].codes
-    for lists in coded[1:]:
-        codes = codes * len(lists.entries) + lists.codes
-    return last[1].take(codes)
-
-
-def _combinations(columns: list[Column], sizes: list[int], evaluate: _Scalar, context: Context) -> Column | None:
-    """Evaluate every combination of entries. Return None if they outnumber the rows or one fails."""
-    count = prod(sizes)
-    if count > len(columns[0]):
-        return None
-    entries = [c.entries for c in columns if isinstance(c, CodedLists)]
-    choices = iter(entries)
-    if len(sizes) > 1:
-        choices = map(RaggedColumn.copied, entries, np.indices(sizes).reshape(len(sizes), count))
-    arguments: list[Column] = [
-        next(choices) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count) for c in columns
-    ]
-    try:
-        values = evaluate(arguments, count, context).values()
-    except MemQLError:  # perhaps for an entry that no row uses
-        return None
-    if not set(map(type, values)) <= {str, type(None)}:
-        return lift(values)
-    found = _names([value or "" for value in values], context)
-    found.codes[[value is None for value in values]] = -1
-    return found
 
 
 def as_integers(operator: str, columns: list[Column], memo: Memo) -> list[Column]:

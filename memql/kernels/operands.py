@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
@@ -16,15 +16,13 @@ from memoradb.core.columns import (
     ListColumn,
     MapColumn,
     RepeatedColumn,
-    StringColumn,
     TypedColumn,
     lift_column,
 )
 from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.errors import MemQLError
 
 TYPING: Final = "typing"
-"""The name that disables ``typed`` and ``per_entry`` in ``Context.kernels_off``."""
+"""The name that disables ``typed`` in ``Context.kernels_off``."""
 
 UNTYPED: Final = frozenset((ListColumn, RepeatedColumn, MapColumn))
 """The classes of the columns that ``typed`` may convert."""
@@ -37,25 +35,8 @@ def typed(column: Column) -> Column:
     if isinstance(column, RepeatedColumn) and set(map(type, column.entries.items)) - {type(None)} == {str}:
         if len(column.entries) == 1:
             return ConstantColumn(column.entries.item(0), len(column))
-        dictionary = DerivedDictionary()
-        codes = dictionary.intern_all([text or "" for text in column.entries.items]).astype(np.int32)
-        if (nulls := column.entries.nulls()) is not None:
-            codes[nulls] = -1
-        return StringColumn(codes.take(column.codes), dictionary)
+        return DerivedDictionary().encode(column.entries.items).take(column.codes)
     return lift_column(column)
-
-
-def per_entry(columns: list[Column], evaluate: Callable[[list[Column], int], Column]) -> Column | None:
-    """Evaluate a pure function once for each value of a repeated column, if all other arguments are constants."""
-    varying = [column for column in columns if not isinstance(column, ConstantColumn)]
-    if len(varying) != 1 or not isinstance(repeated := varying[0], RepeatedColumn):
-        return None
-    entries, codes = repeated.used()
-    arguments = [entries if column is repeated else column.slice(0, len(entries)) for column in columns]
-    try:
-        return evaluate(arguments, len(entries)).take(codes)
-    except MemQLError:  # the first row that fails may have another entry
-        return None
 
 
 def integers(column: Column) -> IntArray | None:

@@ -263,7 +263,7 @@ def of_batch(column: StringColumn, function: StringFunction) -> NDArray[Any]:
 
 
 class Converted:
-    """A conversion for one large dictionary, with the strings that a statement has needed of it."""
+    """A conversion for one dictionary, with the strings that a statement has needed of it."""
 
     def __init__(self, convert: Conversion) -> None:
         self.convert = convert
@@ -329,23 +329,3 @@ def unconverted(column: StringColumn, key: object = None) -> tuple[StringColumn,
     if len(fused) < FUSED_MAX:
         fused.add(key)
     return (column.source, column.converted.convert) if key in fused else (column, None)
-
-
-class Translation:
-    """A string-to-string function, precomputed for a small dictionary as a mapping between codes."""
-
-    __slots__ = ("_codes", "_convert", "_strings")
-
-    def __init__(self, convert: Conversion) -> None:
-        self._convert = convert
-        self._strings = DerivedDictionary()
-        self._codes = np.array([-1], np.int32)
-        """The output code for each input code. The last entry is for null, whose code is -1."""
-
-    def of(self, column: StringColumn) -> StringColumn:
-        """Apply the function to ``column``, first extending the mapping if the dictionary has grown."""
-        size = len(self._codes) - 1
-        if len(column.dictionary) > size:
-            fresh = self._strings.intern_all(self._convert.of(column.dictionary.strings()[size:]))
-            self._codes = np.array([*self._codes[:-1].tolist(), *fresh.tolist(), -1], np.int32)
-        return StringColumn(self._codes.take(column.codes), self._strings)

@@ -43,7 +43,6 @@ from .per_string import (
     ConvertedColumn,
     Memo,
     StringFunction,
-    Translation,
     per_string,
     remembered,
 )
@@ -171,12 +170,12 @@ def _converting(convert: Conversion) -> Callable[..., Column | None]:
             return None if (texts := Texts.of(column)) is None else ConvertedTexts(texts, convert)
         if not isinstance(column, StringColumn):
             return None
-        # Choose once per statement, so that all output batches share one dictionary.
-        is_small = len(column.dictionary) <= FEW_STRINGS
-        chosen: Translation | Converted = remembered(
-            memo, (whole, column.dictionary), lambda: Translation(whole) if is_small else Converted(whole)
-        )
-        return chosen.of(column) if isinstance(chosen, Translation) else ConvertedColumn(column, chosen, memo)
+        # One for the statement, so that all output batches share a dictionary.
+        shared: Converted = remembered(memo, (whole, column.dictionary), lambda: Converted(whole))
+        converted = ConvertedColumn(column, shared, memo)
+        if len(column.dictionary) <= FEW_STRINGS:  # putting it off would save nothing
+            return StringColumn(converted.codes, converted.dictionary)
+        return converted
 
     return kernel
 

@@ -1056,6 +1056,7 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel range": _of_values("range(0, n.id)", "range(n.x % 5, n.y % 5, -1)", "range(n.id, 3, n.x)"),
     "kernel rand": _of_values("rand() < 1", "toInteger(rand()) + n.id"),
     "kernel typing": _of_values("{a: n.id}.a + size(n.l)", "toInteger(n.m) < n.x", "size(us) * 2"),
+    "kernel per value": _of_values("reverse(n.s)", "size(split(n.s, 'a')[0])", "labels(n) + 1", "toFloat(n.s) / n.x"),
     "kernel temporal conversion": _of_values(
         "datetime(n.d)", "date(toString(n.d))", "datetime({epochMillis: n.x})", "duration({hours: n.id}).minutes"
     ),

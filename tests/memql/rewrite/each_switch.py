@@ -29,6 +29,7 @@ from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import lists, numeric
 from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.paths import DEEP_PATHS
+from memoradb.memql.kernels.per_value import PER_VALUE
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, or_shares, ranges, repetitions
@@ -122,6 +123,7 @@ class Watched:
         monkeypatch.setattr(compiler, "_kernel", watched)
         monkeypatch.setattr(compiler, "_large_kernel", watched_large)
         monkeypatch.setattr(compiler, "typed", noting(TYPING, compiler.typed))
+        monkeypatch.setattr(compiler, "per_value", noting(PER_VALUE, compiler.per_value))
         monkeypatch.setattr(numeric, "random_floats", noting("rand", numeric.random_floats))
         monkeypatch.setattr(compiler, "_remembered", remembering)
         monkeypatch.setattr(lists.Flattened, "_by_item", noting(lists.BY_ITEM, lists.Flattened._by_item))
