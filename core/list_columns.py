@@ -76,7 +76,7 @@ def is_typed_list(value: Any) -> bool:
 def offsets_of(lengths: IntArray) -> IntArray:
     """Return the offsets of lists with these lengths."""
     offsets = np.zeros(len(lengths) + 1, np.int64)
-    np.cumsum(lengths, out=offsets[1:])
+    lengths.cumsum(out=offsets[1:])
     return offsets
 
 

@@ -276,6 +276,7 @@ TINY = {
     "storage.text.corpus.SUBTRACTED_MAX": 1,
     "core.list_columns.ITEMS_MAX": 3,
     "core.list_columns.TYPED_ROWS_MIN": 1,
+    "storage.properties.items.RUNS_SOUGHT_MIN": 1,
     "storage.properties.items.RUN_ITEMS_MIN": 1,
     "storage.properties.values.ITEMS_FREE": 4,
     "storage.properties.values.ITEMS_MEAN_MAX": 2,
@@ -283,6 +284,7 @@ TINY = {
     "memql.kernels.per_value.ROWS_PER_VALUE_MIN": 1,
     "memql.kernels.per_value.ENTRIES_PER_ROW_MAX": 1,
     "memql.kernels.per_value.MEMORY_SHARE": 1 << 23,
+    "storage.properties.values.SIDE_ITEMS_MIN": 1,
 }
 """The tiny value of each threshold, by the module that defines it.
 

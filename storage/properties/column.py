@@ -277,6 +277,11 @@ class PropertyColumn(ReadLater):
         self.owners -= slots
         self.stored, self._told_block = None, -1
 
+    def settle_lists(self) -> None:
+        """Run ``Values.settle_lists``. Writer only."""
+        if self.layout.values.settle_lists():
+            self.stored = None
+
     def untype_lists(self) -> None:
         """Give typed lists the form that release 0.9.0 reads, unless the column is stored as it is. Writer only."""
         if self.stored is None or not (self.stored.sections or self.stored.small):

@@ -1,8 +1,8 @@
 """The items of a column's typed lists: one append-only array of integers, or of codes in the column's dictionary.
 
 A row holds the *span* of its list: the start and the length in one integer, so that a reader never sees half of a
-write. A changed list is appended again, and stays in memory until the next checkpoint. Its old items stay valid for
-readers until a rebuild of the column leaves them out.
+write. A changed list is appended again. Its old items stay valid for readers until a rebuild of the column leaves them
+out.
 
 Readers take no locks. The writer publishes items before their span, and a reader takes the array after the spans.
 """
@@ -40,7 +40,10 @@ from .dictionary import StringDictionary
 LENGTH_BITS: Final = 16
 LENGTH_MASK: Final = (1 << LENGTH_BITS) - 1
 
-RUN_ITEMS_MIN: Final = 100
+RUNS_SOUGHT_MIN: Final = 4_096
+"""The items from which it pays to look for runs of adjacent lists."""
+
+RUN_ITEMS_MIN: Final = 200
 """The mean items in a run of adjacent lists from which copying each run is faster than gathering each item."""
 
 
@@ -110,9 +113,9 @@ class Items:
 
     def _copied(self, starts: IntArray, lengths: IntArray, offsets: IntArray) -> NDArray[Any]:
         array, count = self.array, offsets.item(-1)
-        if not count:
-            return array[:0].copy()
         shifts, firsts = starts - offsets[:-1], offsets[:-1]
+        if count < RUNS_SOUGHT_MIN:
+            return array.take(np.arange(count) + shifts.repeat(lengths))
         if not lengths.all():  # an empty list interrupts no run
             rows = true_positions(lengths > 0)
             shifts, firsts = shifts.take(rows), firsts.take(rows)

@@ -86,6 +86,26 @@ def test_a_small_change_writes_only_the_last_items_and_the_others_stay_mapped(li
         assert read(db) == expected and len(expected[5]) == 3
 
 
+def test_a_growing_list_leaves_no_items_behind_and_a_checkpoint_makes_it_typed(tmp_path):
+    with memoradb.open(tmp_path) as db:
+        fill(db, "range(1, 40)")
+        for number in range(41, 61):
+            db.execute("MATCH (n:N {i: 5}) SET n.l = n.l + $number", {"number": number})
+        before = values_of(db).state
+        assert before.items.length == 40 * ROWS and read(db)[5] == list(range(1, 61))
+        db.checkpoint()
+        assert not values_of(db).state.misfits and read(db)[5] == before.misfits[5] == list(range(1, 61))
+
+
+def test_lists_that_wait_in_the_side_table_do_not_end_the_typed_form():
+    with memoradb.open() as db:
+        fill(db, NUMBERS, 100)
+        for i in range(8):
+            db.execute("MATCH (n:N {i: $i}) SET n.l = range(1, 40)", {"i": i})
+        db.execute("MATCH (n:N {i: 9}) SET n.l = 'text'")
+        assert values_of(db).state.misfits == {9: "text"} and read(db)[7] == list(range(1, 41))
+
+
 def test_a_list_that_many_rows_ask_for_is_copied_once():
     with memoradb.open() as db:
         db.execute("CREATE (:N {l: range(1, 500)}), (:N), (:N {l: []})")
