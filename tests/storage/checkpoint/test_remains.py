@@ -19,7 +19,7 @@ NODES = 200
 TARGET = "/saved"
 VALUES = {
     "strings": "'name ' + toString(i)",
-    "from": "[toString(i), 'a value that is long enough to fill some files']",
+    "from": "[day IN range(i, i + 5) | date('2027-01-01') + duration({days: day})]",
     "vectors": "vector([x IN range(1, 8) | x + i * 1.0])",
 }
 """By a word in the names of the files among which a column is divided."""

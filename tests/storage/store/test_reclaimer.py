@@ -203,9 +203,8 @@ def test_a_write_waits_for_an_index_build_that_keeps_what_was_deleted(monkeypatc
 
 def test_caches_count_and_are_dropped_before_a_write_is_refused(tmp_path):
     with bench.opened(tmp_path) as db:
-        db.execute(
-            "UNWIND $texts AS text CREATE (:Item {parts: [text]})", {"texts": [text(n, 200) for n in range(500)]}
-        )
+        texts = [text(n, 200).encode() for n in range(500)]
+        db.execute("UNWIND $texts AS text CREATE (:Item {parts: [text]})", {"texts": texts})
     with bench.opened(tmp_path) as db:
         memory = db.storage.memory
         before = memory.graph_bytes
