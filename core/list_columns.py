@@ -82,7 +82,7 @@ def offsets_of(lengths: IntArray) -> IntArray:
 
 def _of_objects(column: ListColumn) -> TypedLists | None:
     lists: list[Any] = column.items
-    first: Any = next(filter(None, lists), None)  # which rules out most other columns at once
+    first: Any = next((value for value in lists if value), None)  # which rules out most other columns at once
     if first is not None and (type(first) is not list or type(first[0]) not in (str, int)):  # pyright: ignore[reportUnknownArgumentType]
         return None
     kinds = set(map(type, lists))
