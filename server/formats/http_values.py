@@ -18,14 +18,15 @@ a lone surrogate in a string        U+FFFD
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
-from itertools import chain
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, islice, repeat
 from typing import Any, Final
 
 import msgspec
 from msgspec import structs
 
 from memoradb.core.packed_vectors import pack
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
@@ -60,11 +61,104 @@ def _text_of_float(value: float) -> str:
     return "Infinity" if value > 0 else "-Infinity"
 
 
-def _json_column(values: list[Value]) -> list[Any]:
+def _json_column(values: list[Any]) -> list[Any]:
+    """Convert values as ``json_value`` does, one class and one level of nesting at a time.
+
+    Whatever the encoder takes as it is, such as a map of strings, is not copied. If that holds for all values, the
+    result is ``values`` itself. So the caller must not change the result.
+    """
     kinds = set(map(type, values))
-    if kinds <= _AS_THEY_ARE or (kinds == {float} and all(map(math.isfinite, values))):
+    if kinds <= _AS_THEY_ARE:
         return values
-    return [json_value(v) for v in values]
+    if len(kinds) == 1:
+        return _CONVERSIONS.get(kinds.pop(), _json_others)(values)
+    changed: dict[type, Iterator[Any]] = {}
+    for kind in kinds - _AS_THEY_ARE:
+        of_kind = [value for value in values if type(value) is kind]
+        converted = _CONVERSIONS.get(kind, _json_others)(of_kind)
+        if converted is not of_kind:
+            changed[kind] = iter(converted)
+    if not changed:
+        return values
+    return [next(changed[type(value)]) if type(value) in changed else value for value in values]
+
+
+def _json_floats(numbers: list[float]) -> list[Any]:
+    if math.isfinite(sum(numbers)):  # if the sum only overflows, the loop below changes no number
+        return numbers
+    return [number if math.isfinite(number) else _text_of_float(number) for number in numbers]
+
+
+def _json_lists(lists: list[list[Value]]) -> list[Any]:
+    items = list(chain.from_iterable(lists))
+    converted = _json_column(items)
+    if converted is items:
+        return lists
+    remaining = iter(converted)
+    return [list(islice(remaining, length)) for length in map(len, lists)]
+
+
+def _json_maps(maps: list[dict[str, Value]]) -> list[Any]:
+    values = list(chain.from_iterable(map(dict.values, maps)))
+    converted = _json_column(values)
+    if converted is values:
+        return maps
+    # Each map takes as many of the converted values as it has keys.
+    return list(map(dict, map(zip, maps, repeat(iter(converted)))))
+
+
+def _json_nodes(nodes: list[Node]) -> list[Any]:
+    converted = _json_maps([node.properties for node in nodes])
+    return [
+        {"id": node.id, "elementId": node.element_id, "labels": list(node.labels), "properties": properties}
+        for node, properties in zip(nodes, converted, strict=True)
+    ]
+
+
+def _json_relationships(relationships: list[Relationship]) -> list[Any]:
+    converted = _json_maps([relationship.properties for relationship in relationships])
+    return [
+        {
+            "id": relationship.id,
+            "elementId": relationship.element_id,
+            "type": relationship.type,
+            "start": relationship.start,
+            "end": relationship.end,
+            "properties": properties,
+        }
+        for relationship, properties in zip(relationships, converted, strict=True)
+    ]
+
+
+def _json_paths(paths: list[Path]) -> list[Any]:
+    nodes = _json_lists([list(path.nodes) for path in paths])
+    relationships = _json_lists([list(path.relationships) for path in paths])
+    return [{"nodes": own, "relationships": steps} for own, steps in zip(nodes, relationships, strict=True)]
+
+
+def _json_vectors(vectors: list[Vector]) -> list[Any]:
+    return [list(vector.elements) for vector in vectors]  # a vector's elements are finite
+
+
+def _json_temporals(values: list[Value]) -> list[Any]:
+    return list(map(plain_scalar, values))
+
+
+def _json_others(values: list[Value]) -> list[Any]:
+    return [plain(value, _json_scalar) for value in values]
+
+
+_CONVERSIONS: Final[dict[type, Callable[[list[Any]], list[Any]]]] = {
+    float: _json_floats,
+    list: _json_lists,
+    dict: _json_maps,
+    Node: _json_nodes,
+    Relationship: _json_relationships,
+    Path: _json_paths,
+    Vector: _json_vectors,
+    **dict.fromkeys((Date, DateTime, Duration, LocalDateTime, LocalTime, Time), _json_temporals),
+}
+"""By class, what converts values of exactly that class. Each returns its argument if nothing changes."""
 
 
 def json_bytes(value: Any) -> bytes:
