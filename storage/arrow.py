@@ -33,10 +33,14 @@ from memoradb.core.columns import (
     IntArray,
     Kind,
     ListColumn,
+    RaggedColumn,
+    StringColumn,
     TypedColumn,
     take_or_null,
 )
+from memoradb.core.derived_dictionary import DerivedDictionary
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
+from memoradb.core.list_columns import offsets_of, typed_lists
 from memoradb.core.pieces import HUGE
 from memoradb.core.temporal import Duration
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
@@ -201,7 +205,7 @@ def _durations(data: IntArray, unit: int, mask: BoolArray | None) -> list[Value]
 
 
 def _lists(array: Any, kind: Any, name: str) -> Column:
-    """Convert the flattened values once, then slice them into one list per row. Floats are packed if possible."""
+    """Convert lists. Strings and integers become typed lists, and floats are packed, if no item is null."""
     import pyarrow
 
     flat = array.flatten()  # skips the values behind null lists
@@ -220,7 +224,23 @@ def _lists(array: Any, kind: Any, name: str) -> Column:
     if pyarrow.types.is_floating(flat.type) and not flat.null_count and 0 < len(flat) == rows * lengths.max():
         if lists := float_lists(_data(flat, f"f{flat.type.bit_width // 8}").reshape(rows, -1)):
             return lists if mask is None else take_or_null(lists, np.where(mask, -1, np.cumsum(~mask) - 1))
-    values = column_of(flat, name).values()
-    bounds = np.concatenate([[0], np.cumsum(lengths)]).tolist()
-    nulls = [False] * count if mask is None else mask.tolist()
-    return ListColumn([None if nulls[i] else values[bounds[i] : bounds[i + 1]] for i in range(count)])
+    items = _items(flat, name)
+    lists = RaggedColumn(offsets_of(lengths), items, mask)
+    is_typed = isinstance(items, StringColumn) or (isinstance(items, TypedColumn) and items.kind is Kind.INTEGER)
+    if is_typed and (typed := typed_lists(lists)):
+        return typed
+    return ListColumn(lists.values())  # an import checks only Python lists for null items
+
+
+def _items(array: Any, name: str) -> Column:
+    """Convert the items of lists. Strings without nulls become codes, so that each distinct one is decoded once."""
+    import pyarrow
+
+    types = pyarrow.types
+    if types.is_dictionary(array.type):  # Arrow's dictionaries may have nulls, duplicates and unused entries
+        array = decoded(array)
+    kind = array.type
+    if array.null_count or not (types.is_string(kind) or types.is_large_string(kind) or types.is_string_view(kind)):
+        return column_of(array, name)
+    encoded = array.cast("large_string").dictionary_encode()
+    return StringColumn(_data(encoded.indices, "i4"), DerivedDictionary(encoded.dictionary.to_pylist()))

@@ -1,6 +1,7 @@
 """Arrow-to-column conversion agrees with pyarrow's, including for slices and nulls."""
 
 from decimal import Decimal
+from random import Random
 
 import numpy as np
 import pytest
@@ -10,9 +11,11 @@ from hypothesis import strategies as st
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.columns import Kind, TypedColumn
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow
+from memoradb.core.list_columns import TypedLists
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.storage.arrow import column_of
+from tests.campaigns import seeds
 
 pyarrow = pytest.importorskip("pyarrow")
 
@@ -55,6 +58,52 @@ def test_a_slice_of_lists_of_one_size_is_its_lists(items, data):
     start, stop = sorted(data.draw(st.tuples(st.integers(0, len(items)), st.integers(0, len(items)))))
     array = pyarrow.array(items, pyarrow.list_(pyarrow.int64(), 2))
     assert column_of(array[start:stop], "x").values() == items[start:stop]
+
+
+TEXTS = ["", "a", "tag", "\u00e4" * 20]
+ITEMS = [
+    (pyarrow.string(), TEXTS),
+    (pyarrow.large_string(), TEXTS),
+    (pyarrow.string_view(), TEXTS),
+    (pyarrow.dictionary(pyarrow.int8(), pyarrow.string()), TEXTS),
+    (pyarrow.int8(), [-128, 0, 5]),
+    (pyarrow.int64(), [-(2**63), 0, 2**63 - 1]),
+    (pyarrow.uint64(), [0, 2**63 - 1]),
+]
+
+
+@seeds(quick=300, soak=20_000)
+def test_lists_of_strings_or_integers_are_typed_unless_an_item_is_null(seeds):
+    for seed in seeds:
+        random = Random(seed)
+        item_type, choices = random.choice(ITEMS)
+        list_type = random.choice(
+            [pyarrow.list_(item_type), pyarrow.large_list(item_type), pyarrow.list_(item_type, 2)]
+        )
+        size = getattr(list_type, "list_size", None)
+        choices = [*choices, None] if seed % 4 == 0 else choices
+        lists = [random.choices(choices, k=size or random.randrange(4)) for _ in range(8)]
+        # A null list keeps its items in the array, as Arrow allows.
+        is_null = [random.random() < 0.2 for _ in lists]
+        whole = pyarrow.array(lists, list_type)
+        validity = pyarrow.array([not null for null in is_null]).buffers()[1]
+        buffers = [validity, *whole.buffers()[1 : list_type.num_buffers]]
+        array = pyarrow.Array.from_buffers(list_type, len(lists), buffers, children=[whole.values])
+        start, stop = sorted(random.sample(range(9), 2))
+        expected = [None if null else items for items, null in zip(lists, is_null, strict=True)][start:stop]
+
+        column = column_of(array[start:stop], "x")
+        assert column.values() == expected, seed
+        present = [items for items in expected if items is not None]
+        is_typed = bool(present) and all(None not in items for items in present)
+        assert isinstance(column, TypedLists) == is_typed, seed
+
+
+def test_a_dictionary_of_items_may_have_duplicates_nulls_and_unused_entries():
+    items = pyarrow.DictionaryArray.from_arrays([0, 2, 3], ["a", "unused", "a", None])
+    lists = pyarrow.ListArray.from_arrays([0, 2, 3], items)
+    assert column_of(lists, "x").values() == [["a", "a"], [None]]
+    assert column_of(lists[:1], "x").child.dictionary.strings() == ["a"]
 
 
 def test_numbers_become_typed_columns():

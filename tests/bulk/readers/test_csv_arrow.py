@@ -1,4 +1,4 @@
-"""Times in CSV are parsed a column at a time, and keep their offsets."""
+"""Times and lists in CSV are parsed a column at a time, with the results of the scalar parsers."""
 
 import pytest
 
@@ -6,6 +6,7 @@ from memoradb.bulk.mapping.header import Field
 from memoradb.bulk.readers.csv.arrow_blocks import ArrowBlocks
 from memoradb.bulk.readers.table import Form, Wanted
 from memoradb.core.csv_records import Dialect
+from memoradb.core.list_columns import TypedLists
 from memoradb.core.temporal_columns import TemporalColumn
 
 
@@ -40,3 +41,26 @@ def test_times_equal_those_of_the_scalar_parser(zone, suffixes):
 def test_a_bad_time_leaves_the_block_to_the_reader_that_reports_rows(text):
     assert read(Field("at", type="datetime"), ["2024-01-01T00:00+01:00", text]) is None
     assert read(Field("at", type="datetime"), [text]) is None
+
+
+@pytest.mark.parametrize(
+    ("type", "texts", "lists", "is_typed"),
+    [
+        ("string", ["a;b", "", '""', ";", '" ä;""a"";"'], [["a", "b"], None, [], ["", ""], [" ä", '"a"', ""]], True),
+        ("string", ['""', ""], [[], None], True),
+        ("string", ["", ""], [None, None], False),
+        ("long", ['""', "1;-2", "", "9223372036854775807"], [[], [1, -2], None, [2**63 - 1]], True),
+        ("long", ["1; 2", '""'], [[1, 2], []], False),
+        ("long", ["-1;0x10"], [[-1, 16]], False),
+        ("double", ["1;0.5", '""', ""], [[1.0, 0.5], [], None], False),
+    ],
+)
+def test_lists_of_strings_or_integers_stay_arrays(type, texts, lists, is_typed):
+    column = read(Field("tags", type=type, array=True), texts)
+    assert repr(column.values()) == repr(lists)
+    assert isinstance(column, TypedLists) == is_typed
+
+
+@pytest.mark.parametrize("text", ["1;", "1;x", "128", "0xFF", "1.0"])
+def test_a_bad_item_leaves_the_block_to_the_reader_that_reports_rows(text):
+    assert read(Field("sizes", type="byte", array=True), ["1;2", '""', text]) is None

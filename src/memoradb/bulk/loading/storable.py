@@ -34,7 +34,7 @@ def storable[R: (NodeRows, RelationshipRows)](rows: R) -> R:
             wrong |= dict.fromkeys(range(rows.count) if nulls is None else np.flatnonzero(~nulls).tolist(), fault)
             continue
         columns[key] = column
-        # Other column classes hold only scalars and vectors.
+        # Other column classes hold only scalars, vectors and typed lists.
         if isinstance(column, ListColumn) and not isinstance(column, TextColumn):
             wrong |= {row: f"`{key}`: {reason}" for row, reason in _no_properties(column.items)}
     if isinstance(rows, NodeRows):

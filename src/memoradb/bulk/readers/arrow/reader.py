@@ -9,8 +9,9 @@ from typing import Any
 import numpy as np
 
 from memoradb.core.codec import digest
-from memoradb.core.columns import Column, ListColumn, lift
+from memoradb.core.columns import Column, ListColumn, StringColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.list_columns import TypedLists
 from memoradb.core.packed_vectors import FLOAT32_LIST, VECTOR, Layout
 from memoradb.core.vector_columns import Block, VectorColumn
 from memoradb.core.vectors import Vector, as_floats
@@ -249,6 +250,10 @@ def _typed(wanted: Wanted, array: Any, wrong: dict[int, str], array_delimiter: s
             blocks = {n: Block(Layout(VECTOR, b.layout.dimensions), b.matrix) for n, b in column.blocks.items()}
             return VectorColumn(blocks, column.references)
         column = ListColumn(column.values())
+    if isinstance(column, TypedLists):
+        parses_items = kind.is_list and kind.name not in (None, "string") and isinstance(column.child, StringColumn)
+        if is_vector or parses_items:
+            column = ListColumn(column.values())
     if not isinstance(column, ListColumn) or kind.name is None or (kind.name == "string" and not kind.is_list):
         return column
     parse, parse_item = kind.parser(array_delimiter), parser_of(kind.name, kind.options)

@@ -6,6 +6,7 @@ The usual columns avoid ``to_numpy`` and Python operands, for which pyarrow impo
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import Any, Final
 
 import numpy as np
@@ -45,7 +46,7 @@ _TYPES: Final[dict[str, pyarrow.DataType]] = {
 }
 """Types that Arrow parses itself. It accepts a subset of what our parsers accept, with equal results."""
 _ITEMS: Final = frozenset(("byte", "short", "int", "long", "float", "double"))
-"""Item types of the lists that Arrow parses."""
+"""Item types of the lists that Arrow parses, besides strings."""
 _OFFSET: Final = re.compile(r"(?:Z|[+-]\d\d:\d\d)$")
 
 Found = tuple[dict[int, Column], dict[int, Keys], dict[int, tuple[list[str | None], IntArray]], int]
@@ -172,15 +173,21 @@ class ArrowBlocks:
         return _parsed(array, type.parser(self._array_delimiter))
 
     def _lists(self, name: str, type: ColumnType, array: Any, data: bytes) -> Column | None:
-        if type.name in _ITEMS and compute.min(compute.binary_length(array)).as_py() != 0:
-            try:
-                items = compute.split_pattern(array, self._array_delimiter)
-                lists = items.cast(pyarrow.list_(_TYPES[type.name]))
-            except pyarrow.ArrowException:
-                return None
-            wrapped = type.name in INTEGER_BITS and _may_be_wrapped(lists.flatten(), data)
-            return None if wrapped else column_of(lists, name)
+        if type.name in (None, "string"):
+            return column_of(_split(array, self._array_delimiter), name)
+        if type.name in _ITEMS:
+            with suppress(pyarrow.ArrowException):  # our parsers accept more, such as spaces around a number
+                lists = _split(array, self._array_delimiter).cast(pyarrow.list_(_TYPES[type.name]))
+                if not (type.name in INTEGER_BITS and _may_be_wrapped(lists.flatten(), data)):
+                    return column_of(lists, name)
         return _parsed(array, type.parser(self._array_delimiter))
+
+
+def _split(texts: Any, delimiter: str) -> Any:
+    """Split texts into lists. An empty text is the empty list, of which Arrow would make a list of one empty text."""
+    has_items = compute.binary_length(texts).cast(pyarrow.bool_())
+    lists = compute.split_pattern(compute.if_else(has_items, texts, pyarrow.nulls(len(texts), texts.type)), delimiter)
+    return pyarrow.ListArray.from_arrays(lists.offsets, lists.values, mask=texts.is_null())
 
 
 def _choice(array: Any) -> tuple[list[str | None], IntArray]:
