@@ -199,3 +199,27 @@ def test_labels_with_any_character_come_back(form: str) -> None:
     if form == "parquet":
         pytest.importorskip("pyarrow")
     check_round_trip(form, ([(["a;b", "c:d", "[x"], {"x": 1}), ([":"], {})], [(0, "t:y;p", 1, {})]))
+
+
+TYPED_LISTS = {
+    "strings": [["a", "b"], None, ["b"]],
+    "some empty": [[], ["a"], None],
+    "all empty": [[], None, []],
+    "delimiters": [["a;b"], ["a", "b"], None],
+    "empty strings": [[""], ["", ""], ["a"]],
+    "integers": [[1, -(2**63)], [], None],
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_columns_of_typed_lists_come_back(form: str, tmp_path: Path) -> None:
+    if form in ("parquet", "arrow"):
+        pytest.importorskip("pyarrow")
+    export, load = FORMS[form]
+    with memoradb.open(None) as original, memoradb.open(None) as copy:
+        original.import_nodes(
+            "A", {"number": list(range(60))} | {key: 20 * lists for key, lists in TYPED_LISTS.items()}
+        )
+        getattr(original, export)(tmp_path / "out")
+        getattr(copy, load)(tmp_path / "out")
+        assert content(copy) == content(original)

@@ -12,12 +12,13 @@ from typing import IO
 
 from memoradb.core.columns import Column, Kind, StringColumn, TypedColumn
 from memoradb.core.errors import ArgumentError
+from memoradb.core.list_columns import typed_lists
 from memoradb.storage.view import Element
 
 from ..values.column_types import ARRAY_DELIMITER
 from ..values.text_values import float_text, written
 from .graph_export import Batch, Exported, Group, Progress, Report, Selection, half_a_pair, write_groups
-from .slots import COLUMN_TYPES, Slot, slot_name
+from .slots import COLUMN_TYPES, Slot, list_types, slot_name
 
 
 class CsvExport:
@@ -80,6 +81,10 @@ def _types(column: Column) -> set[tuple[str, bool]]:
         return {(COLUMN_TYPES[column.kind], False)}
     if isinstance(column, StringColumn):
         return {("string", False)}
+    if (lists := typed_lists(column)) is not None:
+        strings = lists.child.dictionary.strings() if isinstance(lists.child, StringColumn) else ()
+        if all(string and ARRAY_DELIMITER not in string for string in strings):  # or else some lists may need JSON
+            return list_types(lists)
     return {written(value, ARRAY_DELIMITER)[:2] for value in column.values() if value is not None}
 
 

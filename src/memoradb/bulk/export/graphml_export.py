@@ -11,12 +11,14 @@ from xml.sax.saxutils import escape, quoteattr
 
 from memoradb.core.columns import Column
 from memoradb.core.errors import ArgumentError
+from memoradb.core.list_columns import typed_lists
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 
 from ..values.text_values import written
 from ..values.typed_json import dumps, to_json
 from .graph_export import Batch, Exported, Progress, Report, Selection, writing
+from .slots import list_types
 
 _HEAD: Final = """<?xml version="1.0" encoding="UTF-8"?>
 <graphml xmlns="http://graphml.graphdrawing.org/xmlns" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" \
@@ -98,6 +100,8 @@ def _kind_and_text(value: Value) -> tuple[Kind, str]:
 
 
 def _kinds(column: Column) -> set[Kind]:
+    if (lists := typed_lists(column)) is not None:
+        return {("string", type) if is_list else (type, "") for type, is_list in list_types(lists)}
     return {_kind_and_text(value)[0] for value in column.values() if value is not None}
 
 

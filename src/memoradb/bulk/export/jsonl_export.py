@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from memoradb.core.list_columns import typed_lists
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 
@@ -54,7 +55,8 @@ def _properties(batch: Batch) -> list[dict[str, Any]]:
     """Return each row's non-null properties as typed JSON."""
     rows: list[dict[str, Value]] = [{} for _ in range(len(batch.ids))]
     for key, column in batch.columns.items():
+        is_json = typed_lists(column) is not None  # such lists need no tags
         for row, value in zip(rows, column.values(), strict=True):
             if value is not None:
-                row[key] = to_json(value)
+                row[key] = value if is_json else to_json(value)
     return rows

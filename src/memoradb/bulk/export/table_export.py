@@ -13,7 +13,8 @@ from typing import Any, Final
 import numpy as np
 
 from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import Column, TypedColumn
+from memoradb.core.columns import Column, StringColumn, TypedColumn
+from memoradb.core.list_columns import TypedLists, typed_lists
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
@@ -23,7 +24,7 @@ from memoradb.storage.view import Element
 from ..values.frames import require_pyarrow
 from ..values.text_values import written
 from .graph_export import Batch, Exported, Group, Progress, Report, Selection, half_a_pair, write_groups
-from .slots import COLUMN_TYPES, Slot, slot_name
+from .slots import COLUMN_TYPES, Slot, list_type, list_types, slot_name
 
 _ITEMS: Final = {bool: "boolean", int: "long", float: "double", str: "string"}
 _DATE_MAX: Final = (1 << 31) - 1
@@ -111,8 +112,20 @@ class TableExport:
             return self._arrow.array(column.data, self._type(slot), mask=column.mask)
         if isinstance(column, VectorColumn) and _types(column) == {(type, is_list)} and column.others is None:
             return self._arrow.array(vector_cells(column, is_list), self._type(slot))
+        if is_list and (lists := typed_lists(column)) is not None and list_type(lists) == (type, is_list):
+            return self._list_array(lists)
         values = [v if v is not None and _type_of(v) == (type, is_list) else None for v in column.values()]
         return self._arrow.array([None if v is None else _cell(v, type, is_list) for v in values], self._type(slot))
+
+    def _list_array(self, lists: TypedLists) -> Any:
+        """Convert the lists that have items. The others are null in this column."""
+        arrow, child = self._arrow, lists.child
+        if isinstance(child, StringColumn):
+            items = arrow.array(child.dictionary.strings(), arrow.string()).take(child.codes)
+        else:
+            items = arrow.array(child.data)
+        offsets = arrow.array(lists.offsets, arrow.int32())
+        return arrow.ListArray.from_arrays(offsets, items, mask=arrow.array(np.diff(lists.offsets) == 0))
 
 
 def vector_cells(column: VectorColumn, is_list: bool) -> list[Any]:
@@ -130,6 +143,8 @@ def _types(column: Column) -> set[tuple[str, bool]]:
         return {(COLUMN_TYPES[column.kind], False)}
     if isinstance(column, VectorColumn) and column.others is None:
         return {_type_of(block.value(0)) for block, _, _ in column.by_block()}
+    if (lists := typed_lists(column)) is not None:
+        return list_types(lists)
     return {_type_of(value) for value in column.values() if value is not None}
 
 
