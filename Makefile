@@ -267,6 +267,7 @@ options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.functions = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.ingestion = --only '$(ONLY)' --rounds $(ROUNDS) --servers '$(SERVERS)'
 options.ldbc = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+options.lists = --against '$(AGAINST)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS) --stores '$(STORES)'
 options.manual = $(options.mixed) --packages '$(PACKAGES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST)' --only '$(ONLY)'
@@ -290,7 +291,7 @@ options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ingestion ldbc manual mixed operations retention retrieval turnover updates users
+ONE_BLAS_THREAD := against beliefs ingestion ldbc lists manual mixed operations retention retrieval turnover updates users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

@@ -17,7 +17,8 @@ only when it is named. ``ONLY=reads`` does so by the size of the store; ``bench 
 without an equality, and computes statistics by group.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
 maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
-``ONLY=updates`` changes all values of a property, with each kind of index.
+``ONLY=updates`` changes all values of a property, with each kind of index. For ``ONLY=stored-lists,json-results``, see
+``bench lists``.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -60,7 +61,9 @@ TABLES = {
     "tabular": "bench.tabular.run",
     "sets": "bench.sets.repeated",
     "sets-once": "bench.sets.once",
-    "lists": "bench.lists.run",
+    "lists": "bench.lists.collected",
+    "stored-lists": "bench.lists.stored",
+    "json-results": "bench.lists.served",
     "ingestion": "bench.ingestion.run",
     "updates": "bench.updates.run",
     "texts": "bench.retrieval.building",

@@ -1,1 +1,1 @@
-"""Statements that collect lists and maps, search for lists of words, and store vectors."""
+"""Statements that scan stored lists, convert texts, collect lists and maps, and return them as JSON."""

@@ -26,6 +26,7 @@ from bench.assistants.embed import VECTORS
 from bench.datasets import clone
 from bench.ingestion import run as ingestion
 from bench.ldbc import run as ldbc
+from bench.lists import peers as lists
 from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
@@ -93,6 +94,8 @@ PEERS: Final = {
     "ldbc": PEER_PACKAGES,
     "real": PEER_PACKAGES,
     "sets": PEER_PACKAGES,
+    "lists": PEER_PACKAGES,
+    "lists-loading": PEER_PACKAGES,
     "tabular": tabular.PACKAGES,
     "updates": updates.PACKAGES,
     "others": PEER_PACKAGES,
@@ -284,6 +287,8 @@ def main() -> None:
         "real": lambda: real_graphs.table(options.packages),
         "twins": twins.table,
         "sets": lambda: sets.table(options.packages),
+        "lists": lambda: lists.scans_table(options.stores),
+        "lists-loading": lambda: lists.loading_table(options.stores),
         "paths": paths.table,
         "linked-list": linked_list.table,
         "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),

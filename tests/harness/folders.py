@@ -25,6 +25,7 @@ FURTHER: Final = {
     "ui/": ("tests/window", "tests/test_window_types.py"),
     "bench/": (
         "tests/test_bench.py",
+        "tests/test_bench_lists.py",
         "tests/test_bench_longmemeval.py",
         "tests/test_bench_real.py",
         "tests/test_bench_recall.py",
