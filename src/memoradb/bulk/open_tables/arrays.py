@@ -9,6 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from memoradb.core import columns
+from memoradb.core.list_columns import typed_lists
 from memoradb.core.serde import encode
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
@@ -66,12 +67,24 @@ def arrays_of(column: columns.Column) -> dict[tuple[str, str], Any]:
         except UnicodeEncodeError:
             pass  # half a surrogate pair, which is encoded below
     cells: dict[tuple[str, str], list[Any]] = defaultdict(lambda: [None] * len(values))
+    list_kind = _list_kind(column)
     for row, value in enumerate(values):
         if value is not None:
-            kind = column_type(value)
+            kind = list_kind if list_kind and value else column_type(value)
             for part, cell in _cells(value, kind).items():
                 cells[kind, part][row] = cell
     return {slot: pa.array(found, arrow_type(*slot)) for slot, found in cells.items()}
+
+
+def _list_kind(column: columns.Column) -> str | None:
+    """Return the type of all lists with items in a column of typed lists, or None if each value must be inspected."""
+    lists = typed_lists(column)
+    if lists is None:
+        return None
+    if isinstance(lists.child, columns.TypedColumn):
+        return "LIST<INTEGER>"
+    kind = column_type(list(lists.child.dictionary.strings()))
+    return None if kind == ENCODED else kind  # only the lists with half a surrogate pair are encoded
 
 
 def _numbers(kind: str, data: Any, mask: Any) -> dict[tuple[str, str], Any]:
