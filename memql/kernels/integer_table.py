@@ -33,7 +33,7 @@ class IntegerTable:
         """The keys, indexed by their number. Only the first ``count`` entries are valid."""
         self.count = 0 if keys is None else len(keys)
         self._bits = 11
-        self._numbers: IntArray = np.zeros(0, np.int64)
+        self._numbers = np.zeros(0, np.int32)
         self._behind = True
         """Whether the bucket array has yet to be built."""
 
@@ -52,9 +52,12 @@ class IntegerTable:
         new = (numbers >= self.count).nonzero()[0]
         if not len(new):
             return numbers, new
-        # Close the gaps between the provisional numbers.
         first = numbers.take(new) - self.count
         fresh = new.compress(first == new)
+        if len(fresh) == len(keys):  # the provisional numbers are final
+            self.count += len(keys)
+            return numbers, fresh
+        # Close the gaps between the provisional numbers.
         rank = np.empty(len(keys), np.int64)
         rank[fresh] = final = np.arange(self.count, self.count + len(fresh))
         numbers[new] = rank.take(first)
@@ -115,7 +118,7 @@ class IntegerTable:
         mask = len(self._numbers) - 1
         step = 0
         while len(pending):
-            found = self._numbers.take(places)
+            found = self._numbers.take(places).astype(np.int64)
             if len(free := (found == 0).nonzero()[0][::-1]):  # written in reverse, so the first row wins
                 where = places.take(free)
                 self._numbers[where] = pending.take(free) + (self.count + 1)
@@ -142,11 +145,14 @@ class IntegerTable:
         self.count += len(keys)
 
     def _rebuild(self, room: int) -> None:
-        """Allocate buckets for ``room`` keys at a load factor of at most 1/2, and reinsert the keys in chunks."""
+        """Allocate buckets for ``room`` keys at a load factor of at most 1/4, and reinsert the keys in chunks.
+
+        The table is rebuilt at 1/2, so it grows fourfold. Buckets have 32 bits, as slots do.
+        """
         self._behind = False
-        self._bits = max(11, (2 * room).bit_length())
+        self._bits = max(11, (4 * room).bit_length())
         # Store number + 1 so that 0 means empty: the OS allocates zeroed pages lazily.
-        self._numbers = np.zeros(1 << self._bits, np.int64)
+        self._numbers = np.zeros(1 << self._bits, np.int32)
         mask = len(self._numbers) - 1
         for start in range(0, self.count, BATCH_ROWS):
             self._check()
