@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from functools import cached_property
 from itertools import repeat
-from operator import is_
+from operator import is_, length_hint
 from typing import Any, Final, Protocol, TypeAlias
 
 import numpy as np
@@ -47,6 +47,9 @@ too, so conversions of scalars never check for cancellation.
 
 _FEW_STRINGS: Final = 32
 """Fewer strings than this are fetched from their dictionary one by one."""
+
+_GATHERED_STRINGS_MIN: Final = 512
+"""The rows from which repeated strings are gathered from an array. That takes 9 instead of 27 nanoseconds for a row."""
 
 _LISTED_ITEMS: Final = 16_384
 """The number of list items that become Python objects between cancellation checks."""
@@ -413,6 +416,13 @@ class StringColumn:
     def values(self) -> list[Value]:
         if len(self.codes) < _FEW_STRINGS:  # asking for all strings may decode all of them
             return [None if c < 0 else self.dictionary.string(c) for c in self.codes.tolist()]
+        if 2 * (size := len(self.dictionary)) + _GATHERED_STRINGS_MIN <= len(self.codes):
+            is_used = np.zeros(size + 1, np.bool_)  # the last cell is for null
+            is_used[self.codes] = True
+            used = np.flatnonzero(is_used[:-1])
+            by_code = np.empty(size + 1, object)
+            by_code[used] = np.fromiter(self.dictionary.decode(used.tolist()), object, len(used))
+            return by_code.take(self.codes).tolist()
         strings = self.dictionary.strings()
         if isinstance(strings, list):
             return [None if c < 0 else strings[c] for c in self.codes.tolist()]
@@ -867,6 +877,44 @@ def _concat_coded(lists: Sequence[RaggedColumn]) -> CodedLists:
     return CodedLists(codes, _concat_lists(sources))
 
 
+def lists_like(model: Column, column: Column) -> Column:
+    """Encode lists like those of ``model``, if it has strings of a dictionary or typed items, and they allow it.
+
+    >>> lists_like(RaggedColumn(np.array([0, 1]), lift([7])), ListColumn([[1, 2], None])).child
+    TypedColumn(INTEGER, [1, 2])
+    """
+    if not isinstance(model, RaggedColumn):
+        return column
+    model_items = model.entries.child if isinstance(model, CodedLists) else model.child
+    if not isinstance(model_items, (StringColumn, TypedColumn)):
+        return column
+    no_items = model_items.slice(0, 0)
+    if isinstance(column, RaggedColumn):  # only one without items can lack the model's type and still fit
+        is_empty = not isinstance(column, CodedLists) and not len(column.child)
+        return RaggedColumn(column.offsets, no_items, column.mask) if is_empty else column
+    lists: list[Any] = column.values()
+    if not {list, type(None)}.issuperset(map(type, lists)):
+        return column
+    offsets = np.fromiter(itertools.accumulate(map(length_hint, lists), initial=0), np.int64)  # 0 for null
+    if offsets.item(-1) > SHARED_ITEMS_MIN * max(len(lists), REPEATED_ROWS_MIN):  # rows may share such long lists
+        return column
+    items = list(itertools.chain.from_iterable(filter(None, lists)))
+    child = _items_like(model_items, items) if items else no_items
+    return column if child is None else RaggedColumn(offsets, child, column.nulls())
+
+
+def _items_like(model: StringColumn | TypedColumn, items: list[Any]) -> Column | None:
+    if isinstance(model, TypedColumn):
+        lifted = lift(items)
+        return lifted if isinstance(lifted, TypedColumn) and lifted.kind == model.kind else None
+    if set(map(type, items)) != {str}:
+        return None
+    codes = {text: model.dictionary.code(text) for text in set(items)}
+    if -1 in codes.values():
+        return None
+    return StringColumn(np.fromiter(map(codes.__getitem__, items), np.int32, len(items)), model.dictionary)
+
+
 def _like(model: Column, column: Column) -> Column:
     """Bring a column of Python values into the form of ``model`` if they allow it, and else return it as it is."""
     if type(column) is not ListColumn:
@@ -876,7 +924,7 @@ def _like(model: Column, column: Column) -> Column:
         return ConstantColumn(None, len(items)) if items.count(None) == len(items) else lift(items)
     if isinstance(model, MapColumn) and all(type(item) is dict and [*item] == [*model.entries] for item in items):
         return MapColumn({key: ListColumn([item[key] for item in items]) for key in model.entries})
-    return column
+    return lists_like(model, column)
 
 
 def concat(columns: Sequence[Column]) -> Column:

@@ -285,6 +285,9 @@ TINY = {
     "memql.kernels.per_value.ENTRIES_PER_ROW_MAX": 1,
     "memql.kernels.per_value.MEMORY_SHARE": 1 << 23,
     "storage.properties.values.SIDE_ITEMS_MIN": 1,
+    "core.columns._GATHERED_STRINGS_MIN": 0,
+    "memql.kernels.ragged.SPARSE_SHARE": 1,
+    "memql.kernels.wide_keys.ITEMS_MAX": 12,
 }
 """The tiny value of each threshold, by the module that defines it.
 

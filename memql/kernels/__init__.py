@@ -7,6 +7,7 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
 - ``boolean``: short-circuit evaluation of AND, OR, CASE and coalesce.
 - ``arithmetic``, ``numeric``, ``compare``, ``membership``, ``strings``, ``temporal``, ``lists``, ``paths`` and
   ``vectors``: kernels.
+- ``ragged``: array operations that the kernels of lists share.
 - ``bounds``, ``score_bounds``: similarities that are computed exactly only for the rows that need it.
 - ``vector_matrices``: reads vector arguments as matrices; ``vector_conversion`` rounds vectors.
 - ``large``: lists the kernels for large batches only, which are in ``list_functions`` and ``temporal_functions``.

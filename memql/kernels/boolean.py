@@ -10,16 +10,21 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import (
+    SHARED_ITEMS_MIN,
     BoolArray,
     Column,
     ConstantColumn,
     IntArray,
     Kind,
     ListColumn,
+    RaggedColumn,
     RepeatedColumn,
     TypedColumn,
+    concat,
     lift,
     lift_column,
+    lists_like,
+    take_or_null,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
@@ -183,6 +188,8 @@ def assembled(parts: Sequence[tuple[IntArray | None, Column]], length: int, cont
             if any(isinstance(column, bounds.BoundedColumn) for _, column in typed):
                 return bounds.assembled([(rows, column) for rows, column in typed if column is not None], length)
             return _assembled_typed(kinds.pop(), typed, length)
+        if (lists := _assembled_lists(parts, length)) is not None:
+            return lists
     out: list[Value] = [None] * length
     for rows, column in parts:
         for i, value in zip(range(length) if rows is None else rows.tolist(), column.values(), strict=True):
@@ -211,6 +218,28 @@ def _assembled_typed(kind: Kind, parts: Sequence[tuple[IntArray | None, TypedCol
         data[rows] = column.data
         mask[rows] = False if column.mask is None else column.mask
     return TypedColumn(kind, data, mask if mask.any() else None)
+
+
+def _assembled_lists(parts: Sequence[tuple[IntArray | None, Column]], length: int) -> Column | None:
+    """Implement ``assembled`` if the parts are ragged lists and short constant ones, as in ``coalesce(n.tags, [])``."""
+    model = next((column for _, column in parts if isinstance(column, RaggedColumn)), None)
+    if model is None:
+        return None
+    columns: list[Column] = []
+    sources, count = np.full(length, -1, np.int64), 0
+    for rows, column in parts:
+        if isinstance(column, ConstantColumn):
+            if column.value is None:
+                continue
+            if type(column.value) is not list or len(column.value) > SHARED_ITEMS_MIN:
+                return None
+            column = RaggedColumn(np.array([0, len(column.value)]), lift(column.value))
+        elif not isinstance(column := lists_like(model, column), RaggedColumn):
+            return None
+        sources[slice(None) if rows is None else rows] = np.arange(count, count + len(column))  # a constant broadcasts
+        columns.append(column)
+        count += len(column)
+    return take_or_null(concat(columns), sources)
 
 
 def coalesce(operands: tuple[Operand, ...]) -> Evaluator:

@@ -9,17 +9,21 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.core.allocation import SHORT_LIST
 from memoradb.core.columns import (
     BoolArray,
+    CodedLists,
     Column,
     ConstantColumn,
     Dictionary,
     IntArray,
     Kind,
     ListColumn,
+    RaggedColumn,
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.list_columns import offsets_of, typed_lists
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from memoradb.core.vector_columns import VectorColumn
@@ -27,6 +31,7 @@ from memoradb.core.vector_columns import VectorColumn
 from . import byte_search, temporal, vectors
 from .membership import in_constant
 from .per_string import ConvertedColumn, Memo, remembered, unconverted
+from .ragged import item_positions, true_counts
 from .strings import predicate, searched, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)
@@ -176,13 +181,15 @@ _equal_strings = searched("=", operator.eq, byte_search.equals)
 
 
 def equal(a: Column, b: Column) -> Column | None:
-    """Compute ``=`` on numbers, strings, booleans, temporal values, vectors, nodes or relationships."""
+    """Compute ``=`` on numbers, strings, booleans, temporal values, vectors, lists, nodes or relationships."""
     if isinstance(a, ConstantColumn):
         a, b = b, a
     if isinstance(a, ListColumn):
         return _equal_strings(a, b)
     if isinstance(a, VectorColumn):
         return vectors.equal(a, b)
+    if isinstance(a, RaggedColumn):
+        return _equal_lists(a, b)
     if isinstance(a, StringColumn):
         mask = string_nulls(a)
         if isinstance(b, ConstantColumn):
@@ -200,6 +207,29 @@ def equal(a: Column, b: Column) -> Column | None:
     if isinstance(b, ConstantColumn) and type(b.value) is bool and isinstance(a, TypedColumn):
         return TypedColumn(Kind.BOOLEAN, a.data == b.value, a.mask) if a.kind == Kind.BOOLEAN else None
     return _numeric_equal(a, b)
+
+
+def _equal_lists(a: RaggedColumn, b: Column) -> Column | None:
+    """Compare the items of the lists that have the same length."""
+    if isinstance(b, ConstantColumn) and (one := typed_lists(ListColumn([b.value]))) is not None:
+        b = CodedLists(np.zeros(len(a), np.int64), one)
+    if not isinstance(b, RaggedColumn):
+        return None
+    a_items, a_starts, lengths = a.spans()
+    b_items, b_starts, b_lengths = b.spans()
+    found, mask = lengths == b_lengths, _joined(a.mask, b.mask)
+    offsets = offsets_of(np.where(found, lengths, 0))
+    if not offsets[-1]:
+        return TypedColumn(Kind.BOOLEAN, found, mask)
+    if offsets[-1] > SHORT_LIST * len(a):  # rows may share long lists, and the scalar form stops at a difference
+        return None
+    same = equal(a_items.take(item_positions(a_starts, offsets)), b_items.take(item_positions(b_starts, offsets)))
+    if not isinstance(same, TypedColumn):
+        return None
+    found &= true_counts(~same.data if same.mask is None else ~same.data & ~same.mask, offsets) == 0
+    if same.mask is not None:
+        mask = _joined(mask, found & (true_counts(same.mask, offsets) > 0))
+    return TypedColumn(Kind.BOOLEAN, found, mask)
 
 
 def not_equal(a: Column, b: Column) -> Column | None:

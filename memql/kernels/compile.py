@@ -26,6 +26,7 @@ from memoradb.core.columns import (
     Kind,
     ListColumn,
     MapColumn,
+    RaggedColumn,
     RepeatedColumn,
     StringColumn,
     TypedColumn,
@@ -177,9 +178,10 @@ def _compiled(expr: e.Expr) -> Evaluator:
         case e.ListComprehension(variable, source, predicate, projection):
             test = None if predicate is None else compile_predicate(predicate)
             body = None if projection is None else compile_expression(projection)
-            return _once_if_shared(expr, lists.comprehension(variable, compile_expression(source), test, body))
+            loop = _loop(variable, source, predicate, projection)
+            return _once_if_shared(expr, lists.comprehension(loop, test, body))
         case e.Quantifier(kind, variable, source, predicate):
-            each = lists.quantifier(kind, variable, compile_expression(source), compile_expression(predicate))
+            each = lists.quantifier(kind, _loop(variable, source, predicate), compile_expression(predicate))
             return _hashed(expr, each)
         case e.Reduce(accumulator, initial, variable, source, step):
             compiled_source = compile_expression(source)
@@ -193,6 +195,11 @@ def _compiled(expr: e.Expr) -> Evaluator:
             return compile_subquery(expr)
         case _:
             assert_never(expr)
+
+
+def _loop(variable: str, source: e.Expr, *parts: e.Expr | None) -> lists.Loop:
+    names = frozenset().union(*(e.free_variables(part) for part in parts if part is not None))
+    return lists.Loop(variable, compile_expression(source), names - {variable})
 
 
 def _remembered(evaluate: Evaluator) -> Evaluator:
@@ -479,7 +486,7 @@ def _scatter(column: Column, positions: IntArray, length: int) -> Column:
         codes = np.full(length, -1, np.int32)
         codes[positions] = column.codes
         return StringColumn(codes, column.dictionary)
-    if isinstance(column, (TemporalColumn, VectorColumn)):
+    if isinstance(column, (TemporalColumn, VectorColumn, RaggedColumn)):
         sources = np.full(length, -1, np.int64)
         sources[positions] = np.arange(len(column))
         return take_or_null(column, sources)

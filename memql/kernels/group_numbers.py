@@ -27,6 +27,7 @@ from memoradb.core.columns import (
     TypedColumn,
     concat,
     lift,
+    lists_like,
 )
 from memoradb.core.footprint import column_bytes, weighed
 from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
@@ -221,6 +222,7 @@ class GroupNumbers:
         return numbers.repeat(np.diff(starts, append=length)), starts.take(fresh)
 
     def _assign_rows(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
+        columns = self._like_kept(columns)
         packed = self._packed(columns, row, length)
         if packed is not None:
             return self._assign_packed(packed)
@@ -245,7 +247,7 @@ class GroupNumbers:
             assert self._table is not None
             return self._table.find(packed)
         if self._wide is not None:
-            if (found := self._wide.find(columns, row)) is not None:
+            if (found := self._wide.find(self._like_kept(columns), row)) is not None:
                 return found
             self._leave_wide()
         codes, _, keys = self._keyed_groups(columns, row, length)
@@ -258,6 +260,8 @@ class GroupNumbers:
         """Implement ``assign`` for keys that cannot be packed, or return None if they need the dict."""
         if self._may_be_wide and columns and length and self._may_begin(length):
             self._may_be_wide, wide = False, WideKeys(self._check)
+            if self.count:
+                self._kept = [list(map(lists_like, columns, self.key_columns()))]
             if not self.count or wide.assign(self.key_columns(), self._kept_row()) is not None:
                 self._wide, self._numbers = wide, {}
         if self._wide is None or not length:
@@ -266,8 +270,16 @@ class GroupNumbers:
             self._leave_wide()
         elif len(fresh := found[1]):
             self.count += len(fresh)
-            self._keep([column.take(fresh) for column in columns], None if row is None else row.take(fresh))
+            if len(fresh) < length:
+                columns = [column.take(fresh) for column in columns]
+            self._keep(list(columns), None if row is None else row.take(fresh))
         return found
+
+    def _like_kept(self, columns: Sequence[Column]) -> Sequence[Column]:
+        """Encode lists like the wide keys so far. A short batch has Python lists, and must not end that encoding."""
+        if self._wide is None or not self._kept:
+            return columns
+        return list(map(lists_like, self._kept[0], columns))
 
     def _kept_row(self) -> IntArray | None:
         return np.concatenate(self._kept_rows) if self._kept_rows else None

@@ -104,7 +104,7 @@ def sequence_words(column: Column) -> tuple[object, list[IntArray]] | None:
     """
     if isinstance(column, PathColumn):
         form, items = PathColumn, column.relationships
-    elif type(column) is not RaggedColumn:
+    elif not isinstance(column, RaggedColumn) or isinstance(column, CodedLists):
         return None
     elif isinstance(child := column.child, StringColumn):
         form, items = child.dictionary, child.codes

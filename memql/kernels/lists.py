@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import cached_property
 from itertools import chain, islice, pairwise
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 import numpy as np
+from msgspec import Struct
 
 from memoradb.core.allocation import SHORT_LIST, counted, new_list, require
 from memoradb.core.arrays import stably_sorted
@@ -34,6 +36,7 @@ from memoradb.core.columns import (
 from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.footprint import column_bytes
 from memoradb.core.limits import GROUPING_ROWS_MIN
+from memoradb.core.list_columns import offsets_of
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
@@ -45,6 +48,7 @@ from .boolean import Evaluator
 from .compare import equal
 from .membership import in_coded, in_constant, in_shared, shared_list
 from .per_string import Memo
+from .ragged import flattened, true_counts
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
@@ -143,19 +147,50 @@ PIECE_MIN: Final = 32
 """The minimum chunk size for list elements, regardless of the configured batch size."""
 
 
-Pieces: TypeAlias = Iterator[tuple[IntArray, Batch]]
-"""Bounded chunks of (outer row of each element, batch with the element variable bound)."""
+class Loop(Struct, frozen=True):
+    """The ``variable IN source`` of a comprehension or a quantifier, and the ``outer`` columns that its body reads."""
+
+    variable: str
+    source: Evaluator
+    outer: frozenset[str]
+
+
+class Piece:
+    """A bounded number of elements. Those between two ``offsets`` belong to one of the outer ``rows``."""
+
+    def __init__(self, rows: slice, offsets: IntArray) -> None:
+        self.rows = rows
+        self.offsets = offsets
+
+    @cached_property
+    def owners(self) -> IntArray:
+        """The outer row of each element."""
+        return np.arange(self.rows.start, self.rows.stop).repeat(self.offsets[1:] - self.offsets[:-1])
+
+
+def _piece(offsets: IntArray, start: int, stop: int) -> Piece:
+    """Return the piece that has the elements from ``start`` up to ``stop``."""
+    first = int(offsets.searchsorted(start, "right")) - 1
+    last = int(offsets.searchsorted(stop))
+    ends = offsets[first : last + 1] - start
+    ends[0] = 0  # other pieces have the rest of the first and the last list
+    ends[-1] = stop - start
+    return Piece(slice(first, last), ends)
+
+
+Pieces: TypeAlias = Iterator[tuple[Piece, Batch]]
+"""Each piece with the batch for the loop's body."""
 
 
 class Flattened:
     """Presents a column of lists as one row per element. ``nulls`` masks the rows whose list is null."""
 
-    def __init__(self, outer: Batch, column: Column, variable: str, context: Context) -> None:
+    def __init__(self, outer: Batch, column: Column, loop: Loop, context: Context) -> None:
         self.rows = outer.length
         self.nulls: BoolArray | None = None
-        self._outer = outer
+        self._outer = outer.narrowed(loop.outer)
         self._column = column
-        self._variable = variable
+        self._variable = loop.variable
         self._context = context
 
     def consumed(self, consume: Callable[[Pieces], T]) -> T:
@@ -172,35 +207,40 @@ class Flattened:
         return consume(self._by_row())
 
     def _by_item(self, items: list[Value]) -> Pieces:
-        owners = np.arange(self.rows)
+        piece = Piece(slice(0, self.rows), np.arange(self.rows + 1))
         for item in items:
             self._context.check()
-            yield owners, self._outer.with_columns({self._variable: ConstantColumn(item, self.rows)})
+            yield piece, self._outer.with_columns({self._variable: ConstantColumn(item, self.rows)})
 
     def _by_row(self) -> Pieces:
         context, column = self._context, self._column
         if isinstance(column, RaggedColumn) and context.kernels != "never":
             self.nulls = column.mask
             items, starts, counts = column.spans()
+            is_adjacent = not isinstance(column, CodedLists) and counts.sum() == len(items)  # a null may hide items
         else:
             items, counts = self._chained(column.values())
-            starts = counts[:0]
-        offsets = np.zeros(self.rows + 1, np.int64)
-        np.cumsum(counts, out=offsets[1:])
+            starts, is_adjacent = counts[:0], False
+        offsets = offsets_of(counts)
         step = max(context.expand_rows_max, PIECE_MIN)
         total = int(offsets[-1])
         for start in range(0, total, step):
             context.check()
-            ends = offsets if total <= step else offsets.clip(start, start + step)
-            owners = np.repeat(np.arange(self.rows), ends[1:] - ends[:-1])
+            stop = min(start + step, total)
+            piece = Piece(slice(0, self.rows), offsets) if total <= step else _piece(offsets, start, stop)
             if isinstance(items, chain):
                 some = context.lifted(list(islice(items, step)))
-            elif type(column) is RaggedColumn and column.mask is None:
-                first = start + int(starts[0])
-                some = items if len(owners) == len(items) else items.slice(first, first + len(owners))
+            elif is_adjacent:
+                some = items if total <= step else items.slice(start, stop)
             else:
-                some = items.take(np.arange(start, start + len(owners)) + (starts - offsets[:-1]).take(owners))
-            yield owners, self._outer.take(owners).with_columns({self._variable: some})
+                some = items.take(np.arange(start, stop) + (starts - offsets[:-1]).take(piece.owners))
+            yield piece, self._inner(piece, some)
+
+    def _inner(self, piece: Piece, elements: Column) -> Batch:
+        outer = self._outer
+        if outer.columns or outer.row is not None or outer.weight is not None:
+            return outer.take(piece.owners).with_columns({self._variable: elements})
+        return Batch({self._variable: elements}, len(elements))  # without the owners, which cost more than most tests
 
     def _chained(self, lists: list[Value]) -> tuple[chain[Value], IntArray]:
         """Return the concatenated elements and the length of each row's list."""
@@ -227,8 +267,7 @@ class Flattened:
             counts += np.bincount(rows, minlength=self.rows)
         if any(later[0] < earlier[-1] for earlier, later in pairwise(owners)):
             items = [concat(items).take(stably_sorted(np.concatenate(owners))[1])]
-        offsets = np.zeros(self.rows + 1, np.int64)
-        np.cumsum(counts, out=offsets[1:])
+        offsets = offsets_of(counts)
         if offsets[-1] <= _RAGGED_MAX:
             child = concat(items) if items else ListColumn([])
             return RaggedColumn(offsets, _charged(child) if len(items) > 1 else child, self.nulls)
@@ -249,24 +288,23 @@ def _charged(column: Column) -> Column:
     return counted(column, min(column_bytes(column), len(column) * SHORT_LIST * _ELEMENT_BYTES))
 
 
-def comprehension(
-    variable: str, source: Evaluator, test: Callable[[Batch, Context], IntArray] | None, body: Evaluator | None
-) -> Evaluator:
+def comprehension(loop: Loop, test: Callable[[Batch, Context], IntArray] | None, body: Evaluator | None) -> Evaluator:
     """Return an evaluator for ``[x IN source WHERE test | body]``."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
-        elements = Flattened(batch, source(batch, context), variable, context)
+        elements = Flattened(batch, loop.source(batch, context), loop, context)
 
         def lists(pieces: Pieces) -> Column:
             rows: list[IntArray] = []
             made: list[Column] = []
-            for owners, inner in pieces:
+            for piece, inner in pieces:
+                owners = piece.owners
                 if test is not None:
                     kept = test(inner, context)
                     owners, inner = owners.take(kept), inner.take(kept)
                 if inner.length:
                     rows.append(counted(owners, owners.nbytes) if len(rows) else owners)
-                    made.append(_charged(inner.columns[variable] if body is None else body(inner, context)))
+                    made.append(_charged(inner.columns[loop.variable] if body is None else body(inner, context)))
             return elements.gathered(rows, made)
 
         return context.plain(elements.consumed(lists))
@@ -274,22 +312,24 @@ def comprehension(
     return evaluate
 
 
-def quantifier(kind: QuantifierKind, variable: str, source: Evaluator, predicate: Evaluator) -> Evaluator:
+def quantifier(kind: QuantifierKind, loop: Loop, predicate: Evaluator) -> Evaluator:
     """Return an evaluator for ``all``, ``any``, ``none`` or ``single``, using three-valued logic."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
-        column = source(batch, context)
+        column = loop.source(batch, context)
         if batch.length == 1:
-            return ListColumn([_quantify_one(kind, variable, batch, column.item(0), predicate, context)])
-        elements = Flattened(batch, column, variable, context)
+            return ListColumn([_quantify_one(kind, loop.variable, batch, column.item(0), predicate, context)])
+        elements = Flattened(batch, column, loop, context)
 
         def outcomes(pieces: Pieces) -> IntArray:
-            counts = np.zeros((3, batch.length), np.int64)
-            for owners, inner in pieces:
-                true, null = boolean.truth_arrays(predicate(inner, context))
-                null = np.zeros(len(true), np.bool_) if null is None else null
-                for number, which in enumerate((true, null, ~true & ~null)):
-                    counts[number] += np.bincount(owners.compress(which), minlength=batch.length)
+            counts = np.zeros((2, batch.length), np.int64)
+            for piece, inner in pieces:
+                hit, null = boolean.truth_arrays(predicate(inner, context))
+                if kind is QuantifierKind.ALL:
+                    hit = ~hit if null is None else ~(hit | null)
+                counts[0, piece.rows] += true_counts(hit, piece.offsets)
+                if null is not None:
+                    counts[1, piece.rows] += true_counts(null, piece.offsets)
             return counts
 
         truth, unknown = _verdicts(kind, *elements.consumed(outcomes))
@@ -300,17 +340,15 @@ def quantifier(kind: QuantifierKind, variable: str, source: Evaluator, predicate
     return evaluate
 
 
-def _verdicts(kind: QuantifierKind, true: IntArray, null: IntArray, false: IntArray) -> tuple[BoolArray, BoolArray]:
-    """Return the quantifier's true and null masks, given each list's counts of true, null and false."""
+def _verdicts(kind: QuantifierKind, hits: IntArray, null: IntArray) -> tuple[BoolArray, BoolArray]:
+    """Return the quantifier's true and null masks. ``hits`` counts false elements for ``all``, and else true ones."""
     match kind:
         case QuantifierKind.ANY:
-            return true > 0, (true == 0) & (null > 0)
-        case QuantifierKind.ALL:
-            return (false == 0) & (null == 0), (false == 0) & (null > 0)
-        case QuantifierKind.NONE:
-            return (true == 0) & (null == 0), (true == 0) & (null > 0)
+            return hits > 0, (hits == 0) & (null > 0)
+        case QuantifierKind.ALL | QuantifierKind.NONE:
+            return (hits == 0) & (null == 0), (hits == 0) & (null > 0)
         case QuantifierKind.SINGLE:
-            return (true == 1) & (null == 0), (true <= 1) & (null > 0)
+            return (hits == 1) & (null == 0), (hits <= 1) & (null > 0)
 
 
 def _quantify_one(
@@ -334,8 +372,8 @@ def _quantify_one(
 
 def verdict(kind: QuantifierKind, true: int, null: int, false: int) -> bool | None:
     """Return a quantifier's result for one list, given its counts of true, null and false."""
-    counts = (np.array([n], np.int64) for n in (true, null, false))
-    truth, unknown = _verdicts(kind, *counts)
+    hits = false if kind is QuantifierKind.ALL else true
+    truth, unknown = _verdicts(kind, np.array([hits], np.int64), np.array([null], np.int64))
     return None if unknown[0] else bool(truth[0])
 
 
@@ -394,19 +432,19 @@ def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evalu
 
 def in_ragged(a: Column, b: RaggedColumn) -> Column | None:
     """Compute ``a IN b`` by comparing each row with each of its items, if the ``=`` kernel supports them."""
-    counts = np.diff(b.offsets)
-    owners = np.repeat(np.arange(len(b)), counts)
-    child = b.child.slice(int(b.offsets[0]), int(b.offsets[-1])) if len(b.offsets) else b.child
-    same = equal(a.take(owners), child)
+    offsets, items = flattened(b)
+    if isinstance(a, ConstantColumn):
+        same = equal(items, ConstantColumn(a.value, len(items)))
+    else:
+        same = equal(a.take(np.arange(len(b)).repeat(np.diff(offsets))), items)
     if same is None:
         return None
     true, null = boolean.truth_arrays(same)
-    hits = np.bincount(owners.compress(true), minlength=len(b))
-    unknown = None if null is None else np.bincount(owners.compress(null), minlength=len(b))
-    mask = np.zeros(len(b), np.bool_) if unknown is None else (hits == 0) & (unknown > 0)
+    found = true_counts(true, offsets) > 0
+    mask = np.zeros(len(b), np.bool_) if null is None else ~found & (true_counts(null, offsets) > 0)
     if b.mask is not None:
         mask |= b.mask
-    return TypedColumn(Kind.BOOLEAN, hits > 0, mask if mask.any() else None)
+    return TypedColumn(Kind.BOOLEAN, found, mask if mask.any() else None)
 
 
 def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
@@ -432,10 +470,15 @@ def size(column: Column, memo: Memo | None = None) -> Column | None:
     return strings.size(column, memo) if isinstance(column, StringColumn) else None
 
 
+def is_empty(column: Column) -> Column | None:
+    """Compute ``isEmpty`` for ragged lists."""
+    return TypedColumn(Kind.BOOLEAN, column.spans()[2] == 0, column.mask) if isinstance(column, RaggedColumn) else None
+
+
 def as_list(column: Column) -> Column | None:
     """Return a column that holds only lists and nulls as it is."""
     is_lists = isinstance(column, ListColumn) and {list, type(None)}.issuperset(map(type, column.values()))
     return column if is_lists or isinstance(column, RaggedColumn) else None
 
 
-KERNELS: dict[str, Callable[..., Column | None]] = {"size": size, "as list": as_list}
+KERNELS: dict[str, Callable[..., Column | None]] = {"size": size, "isempty": is_empty, "as list": as_list}

@@ -1070,6 +1070,7 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,
+    "kernel isempty": _of_values("isEmpty(us)", "isEmpty(tail(us))"),
     "kernel as list": _as_list,
     "kernel numeric": _numeric,
     "kernel repeated": _repeated,
