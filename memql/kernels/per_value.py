@@ -51,7 +51,7 @@ PER_VALUE: Final = "per value"
 
 ROWS_PER_VALUE_MIN: Final = 2
 """The mean number of rows for each value, from which results are kept. Keeping a string that no other row needs
-adds up to half of a cheap function's time."""
+can double a cheap function's time."""
 
 ENTRIES_PER_ROW_MAX: Final = 8
 """The cached Python values for each row, up to which a result refers to all of them. Some readers visit every entry of
