@@ -115,11 +115,12 @@ def coded_arguments(columns: Sequence[Column]) -> list[Column]:
 
 def precedes_kernels(coded: Sequence[Column], has_kernel: bool) -> bool:
     """Return whether ``per_value`` is quicker on these arguments than the function's kernels would be."""
+    column = coded[0]
+    lists = [each.entries for each in coded if isinstance(each, CodedLists)]
+    if len(lists) == len(coded):  # kernels read long lists in place, whereas a function needs them as objects
+        return prod(max(len(entries), len(entries.child)) for entries in lists) <= len(column)
     if len(coded) > 1:  # they may have as many combinations as rows
         return False
-    column = coded[0]
-    if isinstance(column, CodedLists):  # kernels read long lists in place, whereas a function needs them as objects
-        return len(column.entries.child) <= len(column)
     if isinstance(column, StringColumn):  # its kernels keep their own results, and read strings without decoding them
         return not has_kernel
     return isinstance(column, RepeatedColumn)
