@@ -472,8 +472,12 @@ class RaggedColumn:
 
     def spans(self) -> tuple[Column, IntArray, IntArray]:
         """Return a column of items, and each list's start and length in it, without copying. A null has length 0."""
-        lengths = np.diff(self.offsets)
-        return self.child, self.offsets[:-1], lengths if self.mask is None else np.where(self.mask, 0, lengths)
+        return self.child, self.offsets[:-1], self.lengths()
+
+    def lengths(self) -> IntArray:
+        """Return the length of each list, and 0 for a null. Do not modify the result."""
+        lengths = self.offsets[1:] - self.offsets[:-1]
+        return lengths if self.mask is None else np.where(self.mask, 0, lengths)
 
     def item(self, position: int) -> Value:
         if self.mask is not None and self.mask[position]:
@@ -584,6 +588,9 @@ class CodedLists(RaggedColumn):
         starts = offsets.take(self.codes)
         lengths = offsets[1:].take(self.codes) - starts
         return self.entries.child, starts, lengths if self.mask is None else np.where(self.mask, 0, lengths)
+
+    def lengths(self) -> IntArray:
+        return self.spans()[2]
 
     def used(self) -> tuple[RaggedColumn, IntArray]:
         """Return the entries that some row has, and each row's position among them."""

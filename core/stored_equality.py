@@ -64,8 +64,8 @@ def _are_same_present(ones: Column, others: Column) -> BoolArray:
 
 
 def _are_same_lists(ones: RaggedColumn, others: RaggedColumn) -> BoolArray:
-    lengths = ones.spans()[2]
-    same = lengths == others.spans()[2]
+    lengths = ones.lengths()
+    same = lengths == others.lengths()
     rows = np.flatnonzero(same & (lengths > 0))
     if len(rows):
         items, other_items = (lists.copied(rows).child for lists in (ones, others))

@@ -451,7 +451,7 @@ def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
     """Compute ``a IN b`` for shared lists or a ragged column of lists."""
     if isinstance(b, CodedLists):
         found = in_coded(a, b, memo)
-        return in_ragged(a, b) if found is None and b.spans()[2].sum() <= SHORT_LIST * len(b) else found
+        return in_ragged(a, b) if found is None and b.lengths().sum() <= SHORT_LIST * len(b) else found
     if isinstance(b, RaggedColumn):
         return in_ragged(a, b)
     found = in_constant(a, b, memo)
@@ -461,7 +461,7 @@ def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
 def size(column: Column, memo: Memo | None = None) -> Column | None:
     """Compute ``size`` for ragged lists, packed vectors and dictionary-encoded strings."""
     if isinstance(column, RaggedColumn):
-        return TypedColumn(Kind.INTEGER, column.spans()[2], column.mask)
+        return TypedColumn(Kind.INTEGER, column.lengths(), column.mask)
     if isinstance(column, VectorColumn) and column.others is None:
         sizes = np.zeros(len(column), np.int64)
         for block, positions, _ in column.by_block():
@@ -472,7 +472,7 @@ def size(column: Column, memo: Memo | None = None) -> Column | None:
 
 def is_empty(column: Column) -> Column | None:
     """Compute ``isEmpty`` for ragged lists."""
-    return TypedColumn(Kind.BOOLEAN, column.spans()[2] == 0, column.mask) if isinstance(column, RaggedColumn) else None
+    return TypedColumn(Kind.BOOLEAN, column.lengths() == 0, column.mask) if isinstance(column, RaggedColumn) else None
 
 
 def as_list(column: Column) -> Column | None:

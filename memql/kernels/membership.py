@@ -197,7 +197,7 @@ class Pairs:
         lists = CodedLists(owners, self._lists)
         nulls = column.nulls()
         if nulls is not None:
-            nulls = nulls & (lists.spans()[2] > 0)  # nothing is in an empty list
+            nulls = nulls & (lists.lengths() > 0)  # nothing is in an empty list
         if lists.mask is not None:
             nulls = lists.mask if nulls is None else nulls | lists.mask
         return TypedColumn(Kind.BOOLEAN, found, nulls if nulls is not None and nulls.any() else None)

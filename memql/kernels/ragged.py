@@ -22,7 +22,7 @@ def flattened(lists: RaggedColumn) -> tuple[IntArray, Column]:
     if not isinstance(lists, CodedLists):
         offsets, items = lists.offsets, lists.child
         first, last = offsets.item(0), offsets.item(-1)
-        if lists.mask is None or last - first == lists.spans()[2].sum():
+        if lists.mask is None or last - first == lists.lengths().sum():
             return (offsets, items) if last - first == len(items) else (offsets - first, items.slice(first, last))
     items, starts, lengths = lists.spans()
     offsets = offsets_of(lengths)

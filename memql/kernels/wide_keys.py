@@ -211,7 +211,7 @@ class WideKeys:
         if not isinstance(column, CodedLists):
             count = column.offsets[-1] - column.offsets[0]
         else:  # the dict reads a shared list once, not for each row
-            count = column.spans()[2].sum()
+            count = column.lengths().sum()
             has_few_lists = len(column) > ROWS_PER_LIST_MAX * len(column.entries)
             if count > SHARED_ITEMS_MIN * len(column) or (has_few_lists and not self._forms):
                 return None

@@ -17,7 +17,7 @@ from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn, packed_values
+from memoradb.core.columns import Column, IntArray, ListColumn, RaggedColumn, packed_values
 from memoradb.core.errors import CorruptionError
 from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack, unpacked
@@ -209,6 +209,8 @@ class PropertyColumn(ReadLater):
     def _record_block(self, slots: IntArray, position: int) -> None:
         ordered = np.sort(slots, kind="stable")  # which is linear if they ascend already
         old = self.layout.gather(ordered)
+        if isinstance(old, RaggedColumn):  # a view would keep all items in memory after a rebuild
+            old = old.copied(np.arange(len(old)))
         block = Block(ordered, old)
         classes = map(type, old.items) if isinstance(old, ListColumn) else (CLASSES.get(self.form, NoneType), NoneType)
         self.overwrites.add_block(block, classes, position)

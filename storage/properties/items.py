@@ -10,17 +10,19 @@ Readers take no locks. The writer publishes items before their span, and a reade
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, true_positions
+from memoradb.core.arrays import distinct, largest, run_starts
 from memoradb.core.columns import (
     SHARED_ITEMS_MIN,
     BoolArray,
     CodedLists,
+    Column,
     IntArray,
     Kind,
     RaggedColumn,
@@ -84,25 +86,21 @@ class Items:
         return self.dictionary.decode(found) if array.itemsize == 4 else found  # pyright: ignore[reportReturnType]
 
     def gather(self, spans: IntArray, mask: BoolArray | None) -> RaggedColumn:
-        """Copy some lists. Where ``mask`` is true, the result is null and the span is ignored."""
+        """Return some lists, and keep the array ``spans``. Where ``mask`` is true, the result is null."""
         if mask is not None:
-            spans = np.where(mask, 0, spans)
-        lengths = spans & LENGTH_MASK
-        offsets = offsets_of(lengths)
-        if offsets.item(-1) > SHARED_ITEMS_MIN * len(spans):  # an expansion may ask for one long list in every row
+            spans[mask] = 0
+        lists = _Lists(self, spans, mask)
+        # An expansion may ask for one long list in every row.
+        if largest(lists.lengths()) > SHARED_ITEMS_MIN and lists.lengths().sum() > SHARED_ITEMS_MIN * len(spans):
             keys = spans if mask is None else spans - mask
             if 2 * len(entries := distinct(keys)) <= len(keys):
-                return CodedLists(
-                    entries.searchsorted(keys), self.gather(entries, None if mask is None else entries < 0)
-                )
-        items = self._copied(spans >> LENGTH_BITS, lengths, offsets)
-        child = StringColumn(items, self.dictionary) if items.itemsize == 4 else TypedColumn(Kind.INTEGER, items)
-        return RaggedColumn(offsets, child, mask)
+                codes = entries.searchsorted(keys)
+                return CodedLists(codes, self.gather(entries, None if mask is None else entries < 0))
+        return lists
 
     def of(self, spans: IntArray) -> NDArray[Any]:
         """Return the items of some lists, one after the other."""
-        lengths = spans & LENGTH_MASK
-        return self._copied(spans >> LENGTH_BITS, lengths, offsets_of(lengths))
+        return _adjacent(self.array, spans >> LENGTH_BITS, spans & LENGTH_MASK)[1]
 
     def are_valid(self, spans: IntArray) -> bool:
         """Return whether some spans lie within the items, and all codes within the dictionary."""
@@ -110,21 +108,6 @@ class Items:
         if spans.min(initial=0) < 0 or ends.max(initial=0) > self.length:
             return False
         return not (self.are_strings and len(items)) or 0 <= items.min() <= items.max() < len(self.dictionary)
-
-    def _copied(self, starts: IntArray, lengths: IntArray, offsets: IntArray) -> NDArray[Any]:
-        array, count = self.array, offsets.item(-1)
-        shifts, firsts = starts - offsets[:-1], offsets[:-1]
-        if count < RUNS_SOUGHT_MIN:
-            return array.take(np.arange(count) + shifts.repeat(lengths))
-        if not lengths.all():  # an empty list interrupts no run
-            rows = true_positions(lengths > 0)
-            shifts, firsts = shifts.take(rows), firsts.take(rows)
-        runs = np.append(0, true_positions(shifts[1:] != shifts[:-1]) + 1)
-        shifts, bounds = shifts.take(runs), np.append(firsts.take(runs), count)
-        if count < RUN_ITEMS_MIN * len(runs):
-            return array.take(np.arange(count) + shifts.repeat(np.diff(bounds)))
-        each = zip(shifts.tolist(), pairwise(bounds.tolist()), strict=True)
-        return np.concatenate([array[start + shift : stop + shift] for shift, (start, stop) in each])
 
     # --- writing
 
@@ -189,6 +172,55 @@ class Items:
         self.array, self.length = assembled(sections, "items", count, item_dtype(are_strings)), count
         self._sections = sections[: count // CHUNK_ROWS]
         self._mapped = len(self._sections)
+
+
+class _Lists(RaggedColumn):
+    """Stored lists, whose items are found on first use. ``size`` needs none."""
+
+    def __init__(self, items: Items, spans: IntArray, mask: BoolArray | None) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self._array, self._dictionary = items.array, items.dictionary
+        self._spans, self._lengths = spans, spans & LENGTH_MASK
+        self.mask = mask
+
+    def __len__(self) -> int:
+        return len(self._spans)
+
+    def lengths(self) -> IntArray:
+        return self._lengths
+
+    @cached_property
+    def _found(self) -> tuple[IntArray, Column]:
+        offsets, items = _adjacent(self._array, self._spans >> LENGTH_BITS, self._lengths)
+        return offsets, StringColumn(items, self._dictionary) if items.itemsize == 4 else TypedColumn(
+            Kind.INTEGER, items
+        )
+
+    @property
+    def offsets(self) -> IntArray:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._found[0]
+
+    @property
+    def child(self) -> Column:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._found[1]
+
+
+def _adjacent(array: NDArray[Any], starts: IntArray, lengths: IntArray) -> tuple[IntArray, NDArray[Any]]:
+    """Return offsets and items of some lists. The items are a view if the lists follow each other in the array."""
+    offsets = offsets_of(lengths)
+    count, firsts = offsets.item(-1), offsets[:-1]
+    shifts = starts - firsts
+    if count < RUNS_SOUGHT_MIN:
+        return offsets, array.take(np.arange(count) + shifts.repeat(lengths))
+    runs = run_starts(shifts)
+    if len(runs) > 1:  # an empty list interrupts no run, and the one after it may go on
+        runs = runs.compress(firsts.take(runs) < np.append(firsts.take(runs[1:]), count))
+        runs = runs.take(run_starts(shifts.take(runs)))
+    shifts, bounds = shifts.take(runs), np.append(firsts.take(runs), count)
+    if count < RUN_ITEMS_MIN * len(runs):
+        return offsets, array.take(np.arange(count) + shifts.repeat(np.diff(bounds)))
+    each = zip(shifts.tolist(), pairwise(bounds.tolist()), strict=True)
+    parts = [array[start + shift : stop + shift] for shift, (start, stop) in each]
+    return offsets, parts[0] if len(parts) == 1 else np.concatenate(parts)
 
 
 def _chunks(name: str, sections: Sequence[Section]) -> list[Section]:

@@ -37,7 +37,7 @@ def coalesced(batches: Iterator[Batch], rows_max: int) -> Iterator[Batch]:
             held, rows, hops = [], 0, 0
         held.append(batch)
         rows += batch.length
-        hops += sum(int(c.spans()[2].sum()) for c in batch.columns.values() if isinstance(c, RaggedColumn))
+        hops += sum(int(c.lengths().sum()) for c in batch.columns.values() if isinstance(c, RaggedColumn))
     if held:
         yield concat_batches(held)
 

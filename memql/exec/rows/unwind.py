@@ -124,7 +124,7 @@ def _parts(column: Column, rows_max: int) -> Iterator[tuple[int, int]]:
     if isinstance(column, ConstantColumn):
         sizes = np.full(len(column), len(column.value) if isinstance(column.value, list) else 1, np.int64)
     elif isinstance(column, RaggedColumn):
-        sizes = column.spans()[2]
+        sizes = column.lengths()
     else:
         sizes = np.array([len(v) if isinstance(v, list) else 1 for v in column.values()], np.int64)
     ends = np.cumsum(sizes)

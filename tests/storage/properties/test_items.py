@@ -56,7 +56,7 @@ def test_lists_stay_arrays_from_a_statement_to_the_next_process(lists, tmp_path)
         assert calls_to(RaggedColumn.values, db.execute, "MATCH (n:N) SET n.copy = n.l") == 0
         assert calls_to(RaggedColumn.values, db.checkpoint) <= 2  # for the hash of so small a state
     with memoradb.open(tmp_path) as db:
-        assert type(db.storage.snapshot().property(Element.NODE, slots(*range(ROWS)), "copy")) is RaggedColumn
+        assert isinstance(db.storage.snapshot().property(Element.NODE, slots(*range(ROWS)), "copy"), RaggedColumn)
         assert dict(db.execute("MATCH (n:N) RETURN n.i, n.copy").rows) == read(db) == expected
 
 
