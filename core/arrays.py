@@ -63,6 +63,19 @@ def largest(numbers: NDArray[Any]) -> Any:
     return numbers.item(numbers.argmax())
 
 
+_INTEGER_TYPES: Final = tuple(np.dtype(f"<i{size}") for size in (1, 2, 4, 4, 8, 8, 8, 8))
+"""The narrowest for 1 to 8 bytes."""
+
+
+def narrowest_type(least: int, most: int) -> np.dtype[Any]:
+    """Return the narrowest signed integer type for a range of numbers.
+
+    >>> narrowest_type(-128, 127).itemsize, narrowest_type(0, 128).itemsize, narrowest_type(-(2**63), 0).itemsize
+    (1, 2, 8)
+    """
+    return _INTEGER_TYPES[max(~least, most, 0).bit_length() // 8]
+
+
 def distinct[T: np.generic](values: NDArray[T]) -> NDArray[T]:
     """Return the distinct values of an integer array in ascending order.
 

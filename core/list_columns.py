@@ -48,7 +48,7 @@ class TypedLists(RaggedColumn):
 def typed_lists(column: Column) -> TypedLists | None:
     """Convert a column of such lists and nulls, with one type of item. Return None for any other column.
 
-    The items are copied, and strings get a dictionary that has no others. So the result keeps nothing of a store alive.
+    Strings get a dictionary that has no others, so the result can be kept or logged whatever becomes of its source.
 
     >>> typed_lists(ListColumn([["a", "b"], None, ["a"]])).child.codes.tolist()
     [0, 1, 0]
@@ -102,7 +102,7 @@ def _typed_items(items: Column) -> StringColumn | TypedColumn | None:
             return None
         if isinstance(items, StringColumn):
             return _with_own_dictionary(items)
-        return TypedColumn(Kind.INTEGER, items.data.copy()) if items.kind is Kind.INTEGER else None
+        return TypedColumn(Kind.INTEGER, items.data) if items.kind is Kind.INTEGER else None
     values: list[Any] = items.values()
     kinds = set(map(type, values))
     if kinds == {int}:
@@ -117,4 +117,4 @@ def _with_own_dictionary(items: StringColumn) -> StringColumn:
     count = len(items.dictionary)
     used, codes = renumbered(items.codes, count)
     strings = items.dictionary.strings()[:count] if used is None else items.dictionary.decode(used.tolist())
-    return StringColumn(codes.astype(np.int32), DerivedDictionary(strings))
+    return StringColumn(codes.astype(np.int32, copy=False), DerivedDictionary(strings))

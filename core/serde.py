@@ -20,7 +20,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from .arrays import distinct
+from .arrays import distinct, narrowest_type
 from .codec import write_varint
 from .columns import Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift, packed, with_packed
 from .derived_dictionary import DerivedDictionary
@@ -100,10 +100,9 @@ def _encode_temporals(out: bytearray, column: TemporalColumn) -> None:
 
 def _write_integers(out: bytearray, data: NDArray[Any]) -> None:
     """Write an array in the narrowest integer type, after its width."""
-    low, high = int(data.min(initial=0)), int(data.max(initial=0))
-    width = next(w for w in _WIDTHS if -(1 << 8 * w - 1) <= low and high < 1 << 8 * w - 1)
-    out.append(width)
-    out += data.astype(f"<i{width}").tobytes()
+    dtype = narrowest_type(int(data.min(initial=0)), int(data.max(initial=0)))
+    out.append(dtype.itemsize)
+    out += data.astype(dtype).tobytes()
 
 
 def _read_integers(reader: Reader, count: int, dtype: DTypeLike) -> NDArray[Any]:

@@ -209,7 +209,7 @@ class PropertyColumn(ReadLater):
     def _record_block(self, slots: IntArray, position: int) -> None:
         ordered = np.sort(slots, kind="stable")  # which is linear if they ascend already
         old = self.layout.gather(ordered)
-        if isinstance(old, RaggedColumn):  # a view would keep all items in memory after a rebuild
+        if isinstance(old, RaggedColumn):  # it would keep all items in memory after a rebuild
             old = old.copied(np.arange(len(old)))
         block = Block(ordered, old)
         classes = map(type, old.items) if isinstance(old, ListColumn) else (CLASSES.get(self.form, NoneType), NoneType)

@@ -173,7 +173,7 @@ def read_state(
         LOADS.note(dictionary.memory_bytes)
         if form is Form.TYPED_LIST:
             items = Items(dictionary)
-            items.load(f"{head.name}-items", sections, head.metadata["items"], head.metadata["coded"])
+            items.load(f"{head.name}-items", sections, head.metadata)
     kind = TEMPORAL_KINDS.get(form)
     parts = () if kind is None else DTYPES[kind][1:]
     rest = tuple(assembled(chunks, f"data_{i}", length, dtype) for i, dtype in enumerate(parts, 1))

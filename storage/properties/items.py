@@ -4,12 +4,14 @@ A row holds the *span* of its list: the start and the length in one integer, so 
 write. A changed list is appended again. Its old items stay valid for readers until a rebuild of the column leaves them
 out.
 
+The array has the narrowest type for its items, so that opening verifies and a scan reads few bytes.
+
 Readers take no locks. The writer publishes items before their span, and a reader takes the array after the spans.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import pairwise
 from typing import Any, Final
@@ -17,7 +19,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, largest, run_starts
+from memoradb.core.arrays import all_true, distinct, extremes, largest, narrowest_type, run_starts
 from memoradb.core.columns import (
     SHARED_ITEMS_MIN,
     BoolArray,
@@ -32,7 +34,7 @@ from memoradb.core.columns import (
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.list_columns import TypedLists, offsets_of
-from memoradb.core.regions import CHUNK_ROWS, is_region
+from memoradb.core.regions import CHUNK_ROWS, allocate, is_region
 from memoradb.core.values import Value
 
 from ..disk.loads import LOADS
@@ -49,27 +51,20 @@ RUN_ITEMS_MIN: Final = 200
 """The mean items in a run of adjacent lists from which copying each run is faster than gathering each item."""
 
 
-def item_dtype(are_strings: bool) -> type:
-    """Return the type of the array."""
-    return np.int32 if are_strings else np.int64
-
-
 class Items:
     """The first item decides whether all are strings or integers. Single writer."""
 
     def __init__(self, dictionary: StringDictionary) -> None:
         self.dictionary = dictionary
-        self.array: NDArray[Any] = np.zeros(0, item_dtype(are_strings=True))
+        self.are_strings = True
+        self.array: NDArray[Any] = np.zeros(0, np.int8)
         self.length = 0
         self._sections: Sequence[Section] = ()
         """The full chunks in the last checkpoint."""
+        self._stored_bytes = 0
+        """The size of an item in them."""
         self._mapped = 0
         """The number of them that the array maps."""
-
-    @property
-    def are_strings(self) -> bool:
-        """Whether the items are codes."""
-        return self.array.itemsize == 4
 
     @property
     def memory_bytes(self) -> int:
@@ -81,9 +76,9 @@ class Items:
 
     def item(self, span: int) -> list[Value]:
         """Return one list."""
-        start, array = span >> LENGTH_BITS, self.array
-        found: list[Any] = array[start : start + (span & LENGTH_MASK)].tolist()
-        return self.dictionary.decode(found) if array.itemsize == 4 else found  # pyright: ignore[reportReturnType]
+        start = span >> LENGTH_BITS
+        found: list[Any] = self.array[start : start + (span & LENGTH_MASK)].tolist()
+        return self.dictionary.decode(found) if self.are_strings else found  # pyright: ignore[reportReturnType]
 
     def gather(self, spans: IntArray, mask: BoolArray | None) -> RaggedColumn:
         """Return some lists, and keep the array ``spans``. Where ``mask`` is true, the result is null."""
@@ -100,7 +95,7 @@ class Items:
 
     def of(self, spans: IntArray) -> NDArray[Any]:
         """Return the items of some lists, one after the other."""
-        return _adjacent(self.array, spans >> LENGTH_BITS, spans & LENGTH_MASK)[1]
+        return _adjacent(self.array, spans >> LENGTH_BITS, spans & LENGTH_MASK, np.int64)[1]
 
     def are_valid(self, spans: IntArray) -> bool:
         """Return whether some spans lie within the items, and all codes within the dictionary."""
@@ -120,7 +115,8 @@ class Items:
         if not items:
             return 0
         are_strings = type(items[0]) is str
-        return self._extend(self.dictionary.intern_few(items) if are_strings else items, are_strings) | len(items)
+        numbers = self.dictionary.intern_few(items) if are_strings else items
+        return self._extend(numbers, min(numbers), max(numbers), are_strings) | len(items)
 
     def add_all(self, lists: TypedLists) -> IntArray:
         """Append lists that it ``takes``, and return their spans."""
@@ -129,56 +125,63 @@ class Items:
             return np.zeros(len(lists), np.int64)
         if isinstance(items, StringColumn):
             codes = np.array(self.dictionary.intern_all(items.dictionary.strings()), np.int32)
-            first = self._extend(codes.take(items.codes), are_strings=True)
+            first = self._extend(codes.take(items.codes), *extremes(codes), are_strings=True)
         else:
-            first = self._extend(items.data, are_strings=False)
+            first = self._extend(items.data, *extremes(items.data), are_strings=False)
         return first + (offsets[:-1] << LENGTH_BITS) + np.diff(offsets)
 
-    def _extend(self, items: Sequence[int] | NDArray[Any], are_strings: bool) -> int:
-        """Append items, and return the span of an empty list at the first."""
-        start = self.length
+    def _extend(self, items: Sequence[int] | NDArray[Any], least: int, most: int, are_strings: bool) -> int:
+        """Append items from ``least`` to ``most``, and return the span of an empty list at the first."""
+        start, array = self.length, self.array
         stop = start + len(items)
-        array = grown(self.array if start else np.zeros(0, item_dtype(are_strings)), stop, start)
+        if (dtype := narrowest_type(least, most)).itemsize > array.itemsize:
+            array = allocate(max(len(array), stop), dtype)
+            array[:start] = self.array[:start]
+        array = grown(array, stop, start)
         array[start:stop] = items
         if array is not self.array:
             LOADS.note(array[: CHUNK_ROWS * self._mapped].nbytes)  # a copy of what was mapped
             self.array, self._mapped = array, 0
-        self.length = stop
+        self.are_strings, self.length = are_strings, stop
         return start << LENGTH_BITS
 
     # --- checkpoints
 
-    def dump(self, name: str, count: int) -> Iterator[Section]:
-        """Yield a section for each chunk of the first ``count`` items. The writer may run concurrently."""
+    def dump(self, name: str, metadata: dict[str, Value]) -> Iterator[Section]:
+        """Yield a section for each chunk, and describe them in ``metadata``. The writer may run concurrently."""
+        count, array = self.length, self.array
+        metadata |= {"items": count, "item_bytes": array.itemsize, "coded": self.are_strings}
         for chunk in chunks_of(count):
             known = self._sections[chunk] if chunk < len(self._sections) else None
-            if known is not None and known.name == f"{name}-{chunk}":
+            if known is not None and known.name == f"{name}-{chunk}" and self._stored_bytes == array.itemsize:
                 yield known
             else:
-                yield Section(f"{name}-{chunk}", {"items": self.array[chunk_slice(chunk, count)]})
+                yield Section(f"{name}-{chunk}", {"items": array[chunk_slice(chunk, count)]})
 
-    def installed(self, name: str, written: Sequence[Section], count: int) -> None:
+    def installed(self, name: str, written: Sequence[Section], metadata: Mapping[str, Any]) -> None:
         """Map the full chunks among the sections that were just written. Writer only."""
-        sections = _chunks(name, written)
-        self._sections = sections[: count // CHUNK_ROWS]
-        if is_region(self.array):
+        self._keep(_chunks(name, written), metadata)
+        if is_region(self.array) and self._stored_bytes == self.array.itemsize:
             for chunk in range(self._mapped, len(self._sections)):
-                place(sections[chunk], "items", self.array[chunk_slice(chunk, count)], trusted=True)
+                place(self._sections[chunk], "items", self.array[chunk_slice(chunk, self.length)], trusted=True)
             self._mapped = len(self._sections)
 
-    def load(self, name: str, stored: Sequence[Section], count: int, are_strings: bool) -> None:
+    def load(self, name: str, stored: Sequence[Section], metadata: Mapping[str, Any]) -> None:
         """Fill new items from the sections that ``dump`` gave, which are among those ``stored``."""
         sections = _chunks(name, stored)
-        self.array, self.length = assembled(sections, "items", count, item_dtype(are_strings)), count
-        self._sections = sections[: count // CHUNK_ROWS]
-        self._mapped = len(self._sections)
+        self._keep(sections, metadata)
+        self.length, self.are_strings, self._mapped = metadata["items"], metadata["coded"], len(self._sections)
+        self.array = assembled(sections, "items", self.length, f"i{self._stored_bytes}")
+
+    def _keep(self, sections: Sequence[Section], metadata: Mapping[str, Any]) -> None:
+        self._sections, self._stored_bytes = sections[: metadata["items"] // CHUNK_ROWS], metadata["item_bytes"]
 
 
 class _Lists(RaggedColumn):
     """Stored lists, whose items are found on first use. ``size`` needs none."""
 
     def __init__(self, items: Items, spans: IntArray, mask: BoolArray | None) -> None:  # pyright: ignore[reportMissingSuperCall]
-        self._array, self._dictionary = items.array, items.dictionary
+        self._items = items
         self._spans, self._lengths = spans, spans & LENGTH_MASK
         self.mask = mask
 
@@ -190,8 +193,10 @@ class _Lists(RaggedColumn):
 
     @cached_property
     def _found(self) -> tuple[IntArray, Column]:
-        offsets, items = _adjacent(self._array, self._spans >> LENGTH_BITS, self._lengths)
-        return offsets, StringColumn(items, self._dictionary) if items.itemsize == 4 else TypedColumn(
+        stored = self._items
+        dtype = np.int32 if stored.are_strings else np.int64
+        offsets, items = _adjacent(stored.array, self._spans >> LENGTH_BITS, self._lengths, dtype)
+        return offsets, StringColumn(items, stored.dictionary) if dtype is np.int32 else TypedColumn(
             Kind.INTEGER, items
         )
 
@@ -204,23 +209,25 @@ class _Lists(RaggedColumn):
         return self._found[1]
 
 
-def _adjacent(array: NDArray[Any], starts: IntArray, lengths: IntArray) -> tuple[IntArray, NDArray[Any]]:
-    """Return offsets and items of some lists. The items are a view if the lists follow each other in the array."""
+def _adjacent(array: NDArray[Any], starts: IntArray, lengths: IntArray, dtype: type) -> tuple[IntArray, NDArray[Any]]:
+    """Return the offsets of some lists, and a copy of their items."""
+    if len(starts) and all_true((ends := starts + lengths)[:-1] == starts[1:]):  # as after an import
+        offsets = np.zeros(len(starts) + 1, np.int64)
+        np.subtract(ends, starts[0], out=offsets[1:])
+        return offsets, array[starts.item(0) : ends.item(-1)].astype(dtype)
     offsets = offsets_of(lengths)
     count, firsts = offsets.item(-1), offsets[:-1]
     shifts = starts - firsts
     if count < RUNS_SOUGHT_MIN:
-        return offsets, array.take(np.arange(count) + shifts.repeat(lengths))
+        return offsets, array.take(np.arange(count) + shifts.repeat(lengths)).astype(dtype, copy=False)
     runs = run_starts(shifts)
-    if len(runs) > 1:  # an empty list interrupts no run, and the one after it may go on
-        runs = runs.compress(firsts.take(runs) < np.append(firsts.take(runs[1:]), count))
-        runs = runs.take(run_starts(shifts.take(runs)))
+    runs = runs.compress(firsts.take(runs) < np.append(firsts.take(runs[1:]), count))  # which have items
+    runs = runs.take(run_starts(shifts.take(runs)))  # a run may go on after a null
     shifts, bounds = shifts.take(runs), np.append(firsts.take(runs), count)
     if count < RUN_ITEMS_MIN * len(runs):
-        return offsets, array.take(np.arange(count) + shifts.repeat(np.diff(bounds)))
+        return offsets, array.take(np.arange(count) + shifts.repeat(np.diff(bounds))).astype(dtype, copy=False)
     each = zip(shifts.tolist(), pairwise(bounds.tolist()), strict=True)
-    parts = [array[start + shift : stop + shift] for shift, (start, stop) in each]
-    return offsets, parts[0] if len(parts) == 1 else np.concatenate(parts)
+    return offsets, np.concatenate([array[start + shift : stop + shift] for shift, (start, stop) in each], dtype=dtype)
 
 
 def _chunks(name: str, sections: Sequence[Section]) -> list[Section]:

@@ -18,7 +18,7 @@ from ..disk.section import Section, chunk_slice, chunks_of, consecutive
 from .dictionary import pack, part_starts
 from .extents import ExtentTable, read_extents
 from .forms import Form, started
-from .items import LENGTH_BITS, LENGTH_MASK, item_dtype
+from .items import LENGTH_BITS, LENGTH_MASK
 from .pieces import BOUNDED
 
 _AreLost: TypeAlias = Callable[[NDArray[Any]], BoolArray]
@@ -141,7 +141,7 @@ def _fill_items(head: Section, sections: dict[str, Section], is_string_lost: Boo
     for chunk in chunks_of(count):
         name, part = f"{head.name}-items-{chunk}", is_lost[chunk_slice(chunk, count)]
         if name not in sections:
-            sections[name] = Section(name, {"items": np.zeros(len(part), item_dtype(are_strings))})
+            sections[name] = Section(name, {"items": np.zeros(len(part), f"i{head.metadata['item_bytes']}")})
             part[:] = True
         elif are_strings:
             part[:] = _among(is_string_lost, sections[name].arrays["items"])

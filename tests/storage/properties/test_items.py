@@ -86,6 +86,20 @@ def test_a_small_change_writes_only_the_last_items_and_the_others_stay_mapped(li
         assert read(db) == expected and len(expected[5]) == 3
 
 
+@pytest.mark.usefixtures("chunks")
+def test_items_get_wider_between_checkpoints(tmp_path):
+    with memoradb.open(tmp_path) as db:
+        fill(db, "[x IN range(1, 20) | i % 100 - x]")
+        expected = read(db)
+        for item in (-129, 1 << 20, -(1 << 63), None):
+            db.checkpoint()
+            expected[0] = [item or 0]
+            db.execute("MATCH (n:N {i: 0}) SET n.l = $l", {"l": expected[0]})
+            assert read(db) == expected
+    with memoradb.open(tmp_path) as db:
+        assert read(db) == expected
+
+
 def test_a_growing_list_leaves_no_items_behind_and_a_checkpoint_makes_it_typed(tmp_path):
     with memoradb.open(tmp_path) as db:
         fill(db, "range(1, 40)")
@@ -154,7 +168,7 @@ def test_replaced_items_are_freed(lists):
 
 def test_items_count_towards_the_memory_limit():
     with memoradb.open(memory_limit="8MB") as db:
-        fill(db, "range(i, i + 59)")
+        fill(db, "range(-i - 2147483700, -i - 2147483641)")
         assert values_of(db).memory_bytes > 8 * 60 * ROWS
         with pytest.raises(MemoryLimitExceeded):
             fill(db, "range(i, i + 59)", 10_000)

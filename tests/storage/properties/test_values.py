@@ -239,7 +239,7 @@ def test_a_list_leaves_memory_only_if_it_is_given_a_cache():
     assert values.memory_bytes == 0
 
 
-@pytest.mark.parametrize(("old", "new"), [(1, 2), (1, None), (["a"], ["b"]), (b"a", b"b")])
+@pytest.mark.parametrize(("old", "new"), [(1, 2), (1, None), (["a"], ["b"]), ([1], [1 << 40]), (b"a", b"b")])
 @pytest.mark.parametrize("is_late", [False, True])
 def test_a_write_before_or_during_a_checkpoint_outlasts_its_installation(regions, old, new, is_late):
     values = values_of([old] * 8)
