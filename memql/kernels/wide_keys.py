@@ -246,7 +246,7 @@ def _hashed(words: Sequence[IntArray]) -> IntArray:
     """Hash each row as a polynomial in ``MIX``."""
     hashes = np.zeros(len(words[0]), np.uint64)
     for power, word in enumerate(words, 1):
-        if word.any():  # the nulls usually have only zeros
+        if np.count_nonzero(word):  # the nulls usually have only zeros
             hashes += _folded(word) * np.uint64(pow(int(MIX), power, 1 << 64))
     return hashes.view(np.int64)
 
