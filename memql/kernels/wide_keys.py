@@ -1,7 +1,7 @@
 """Number encoded keys that do not fit into one integer: datetimes, floats, paths, lists, or many columns.
 
 Rows are numbered by a hash of their arrays, and then compared with the first row of that number. A list or a path adds
-its length and a hash of its items to those arrays, and its items are compared separately.
+its length and a hash of its items to those arrays. Unless that hash is exact, its items are compared separately.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import true_positions
+from memoradb.core.arrays import largest, true_positions
 from memoradb.core.columns import (
     SHARED_ITEMS_MIN,
     BoolArray,
@@ -33,7 +33,7 @@ from memoradb.core.temporal_columns import TemporalColumn
 
 from .grouping import float_codes
 from .integer_table import MIX, IntegerTable
-from .ragged import flattened, item_positions
+from .ragged import flattened, item_positions, true_counts
 
 ITEMS_MAX: Final = 1 << 21
 """The most items of a column's lists in one batch. They are hashed in one step, with 32 bytes of arrays for each."""
@@ -59,6 +59,8 @@ class _Lists(Struct, frozen=True):
         """Return the lists of some distinct ascending rows."""
         if len(rows) == len(self.offsets) - 1:
             return self
+        if not len(self.items):
+            return _Lists(self.offsets[: len(rows) + 1], self.items)
         starts = self.offsets.take(rows)
         offsets = offsets_of(self.offsets[1:].take(rows) - starts)
         return _Lists(offsets, self.items.take(item_positions(starts, offsets)))
@@ -87,11 +89,49 @@ class _FirstLists:
         self._items = grown(self._items, start + len(items), start)
         self._items[start : start + len(items)] = items
 
-    def differing(self, numbers: IntArray, lists: _Lists, rows: IntArray) -> IntArray:
-        """Return those rows whose items differ from the ones of their number. The lengths must be equal."""
+    def differing(self, numbers: IntArray, lists: _Lists, asked: BoolArray) -> IntArray:
+        """Return the ``asked`` rows whose items differ from the ones of their number. The lengths must be equal."""
+        rows = true_positions(asked)
         some = lists.take(rows)
-        differs = self._items.take(item_positions(self._offsets.take(numbers), some.offsets)) != some.items
+        differs = self._items.take(item_positions(self._offsets.take(numbers.take(rows)), some.offsets)) != some.items
         return rows.take(some.offsets[1:].searchsorted(true_positions(differs), "right"))
+
+
+class _Hasher:
+    """Hashes lists as polynomials modulo 2^64. One running sum serves all, as in Karp and Rabin's search.
+
+    The base exceeds the items of the first batch. A short list of such items is thus a number with those digits, which
+    no other list of that length shares: its hash is *exact*.
+    """
+
+    def __init__(self, items: NDArray[Any]) -> None:
+        self._base = min(max(int(items.max(initial=0)), 16) * 3 // 2 | 1, int(MIX))  # odd, so that it has an inverse
+        self._digits = next(count for count in range(64) if self._base ** (count + 1) > 1 << 64)
+        self.powers = np.zeros((2, 0), np.uint64)
+        """The powers of the base and of its inverse."""
+
+    def hashed(self, lists: _Lists) -> tuple[IntArray, IntArray, _Lists]:
+        """Return the hashes, the lengths with the sign flipped where a hash is not exact, and only those lists."""
+        offsets, items = lists.offsets, lists.items
+        lengths, terms = offsets[1:] - offsets[:-1], items.astype(np.int64).view(np.uint64)
+        if largest(lengths) <= self._digits and terms.max(initial=0) < self._base:
+            return self._sums(terms, offsets), lengths, _Lists(np.zeros(len(offsets), np.int64), items[:0])
+        is_digit = terms < self._base
+        is_exact = (lengths <= self._digits) & (true_counts(is_digit, offsets) == lengths)
+        terms = np.where(is_digit, terms, _folded(terms.view(np.int64)) * MIX)
+        rest = _Lists(offsets_of(np.where(is_exact, 0, lengths)), items.compress(~is_exact.repeat(lengths)))
+        return self._sums(terms, offsets), np.where(is_exact, lengths, -lengths), rest
+
+    def _sums(self, terms: NDArray[np.uint64], offsets: IntArray) -> IntArray:
+        count = len(terms)
+        if count >= self.powers.shape[1]:
+            factors = np.array([[self._base], [pow(self._base, -1, 1 << 64)]], np.uint64)
+            self.powers = factors.repeat(count + 1 + count // 4, axis=1).cumprod(axis=1)
+        terms *= self.powers[0, :count]
+        sums = np.zeros(count + 1, np.uint64)
+        terms.cumsum(out=sums[1:])
+        ends = sums.take(offsets)
+        return ((ends[1:] - ends[:-1]) * self.powers[1].take(offsets[:-1])).view(np.int64)
 
 
 class WideKeys:
@@ -108,21 +148,23 @@ class WideKeys:
         """First rows that follow those. Copying them takes a third of the time, so it waits until a key repeats."""
         self._waiting_bytes = 0
         self._stored = 0
-        self._powers = np.zeros((2, 0), np.uint64)
-        """The powers of ``MIX`` and of its inverse, modulo 2^64."""
+        self._hashers: dict[int, _Hasher] = {}
+        """By the place of a column of lists."""
 
     @property
     def bytes(self) -> int:
         """The memory used, in bytes."""
         firsts = sum(array.nbytes for array in self._firsts) + sum(lists.bytes for lists in self._first_lists)
-        return self._table.bytes + firsts + self._waiting_bytes + self._powers.nbytes
+        return (
+            self._table.bytes + firsts + self._waiting_bytes + sum(one.powers.nbytes for one in self._hashers.values())
+        )
 
     def assign(self, columns: Sequence[Column], row: IntArray | None) -> tuple[IntArray, IntArray] | None:
         """Work like ``IntegerTable.assign``. Refuse other encodings than before, and two keys with one hash."""
         if (encoded := self._encoded(columns, row)) is None:
             return None
         words, lists = encoded
-        numbers, fresh = self._table.assign(self._hashes(words, lists))
+        numbers, fresh = self._table.assign(_hashed(words))
         if len(fresh):
             some = [word if len(fresh) == len(word) else word.take(fresh) for word in words]
             self._waiting.append((some, [each.take(fresh) for each in lists]))
@@ -136,7 +178,7 @@ class WideKeys:
         if (encoded := self._encoded(columns, row)) is None:
             return None
         words, lists = encoded
-        numbers = self._table.find(self._hashes(words, lists))
+        numbers = self._table.find(_hashed(words))
         return np.where(self._matching(numbers, words, lists, numbers >= 0), numbers, -1)
 
     def _matching(self, numbers: IntArray, words: list[IntArray], lists: list[_Lists], asked: BoolArray) -> BoolArray:
@@ -148,8 +190,8 @@ class WideKeys:
         for firsts, word in zip(self._firsts, words, strict=True):
             matches &= firsts.take(numbers) == word
         for first_lists, some in zip(self._first_lists, lists, strict=True):
-            rows = true_positions(matches)
-            matches[first_lists.differing(numbers.take(rows), some, rows)] = False
+            if len(some.items):
+                matches[first_lists.differing(numbers, some, matches)] = False
         return matches
 
     def _store_waiting(self) -> None:
@@ -187,8 +229,10 @@ class WideKeys:
             elif isinstance(column, (RaggedColumn, PathColumn)) and (found := self._lists_of(column)) is not None:
                 form, some = found
                 forms += list, form
-                lists.append(some)
-                arrays = (some.offsets[1:] - some.offsets[:-1],)
+                hasher = self._hashers.get(place) or self._hashers.setdefault(place, _Hasher(some.items))
+                hashes, lengths, rest = hasher.hashed(some)
+                lists.append(rest)
+                arrays = hashes, lengths
                 if isinstance(column, PathColumn):  # its first node and its relationships decide the other nodes
                     arrays += (column.nodes.take(column.offsets[:-1] + np.arange(len(column))),)
             else:
@@ -224,22 +268,6 @@ class WideKeys:
             return None
         data = float_codes(items.data) if items.kind == Kind.FLOAT else items.data.astype(np.int64, copy=False)
         return PathColumn if is_path else items.kind, _Lists(offsets, data)
-
-    def _hashes(self, words: list[IntArray], lists: list[_Lists]) -> IntArray:
-        return _hashed([*words, *map(self._list_hashes, lists)])
-
-    def _list_hashes(self, lists: _Lists) -> IntArray:
-        """Hash each list as a polynomial in ``MIX``. One running sum serves all, as in Karp and Rabin's search."""
-        count = len(lists.items)
-        if count >= self._powers.shape[1]:
-            factors = np.array([[MIX], [pow(int(MIX), -1, 1 << 64)]], np.uint64)
-            self._powers = factors.repeat(count + 1 + count // 4, axis=1).cumprod(axis=1)
-        terms = _folded(lists.items) if lists.items.itemsize == 8 else lists.items.astype(np.uint64)
-        terms *= self._powers[0, :count]
-        sums = np.zeros(count + 1, np.uint64)
-        np.cumsum(terms, out=sums[1:])
-        ends = sums.take(lists.offsets)
-        return ((ends[1:] - ends[:-1]) * self._powers[1].take(lists.offsets[:-1])).view(np.int64)
 
 
 def _hashed(words: Sequence[IntArray]) -> IntArray:

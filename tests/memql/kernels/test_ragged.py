@@ -10,6 +10,7 @@ import memoradb
 from memoradb.core.batch import Batch
 from memoradb.core.columns import CodedLists, ConstantColumn, ListColumn, RaggedColumn, StringColumn, concat, lift
 from memoradb.core.derived_dictionary import DerivedDictionary
+from memoradb.core.list_columns import typed_lists
 from memoradb.core.rng import SeededRandom
 from memoradb.core.semantics import equivalence_key
 from memoradb.memql.exec.runtime.context import Context
@@ -95,7 +96,7 @@ def test_true_items_are_counted_across_the_ends_of_words(share):
 def test_groups_do_not_depend_on_the_form_of_each_batch(monkeypatch, pool, collides):
     draw, wide_tables = random.Random(0), 0
     if collides:  # so that only the comparison of their items tells lists of one length apart
-        monkeypatch.setattr(wide_keys.WideKeys, "_list_hashes", lambda _, lists: lists.offsets[1:] * 0)
+        monkeypatch.setattr(wide_keys._Hasher, "hashed", lambda _, x: (x.offsets[1:] * 0, np.diff(x.offsets), x))
     for _ in range(12):
         table, expected, dictionary = GroupNumbers(rows_min=4), {}, DerivedDictionary(["a", "b", ""])
         for rows in (draw.choice([2, 9]), 9, *draw.choices([1, 3, 20], k=3)):
@@ -108,6 +109,16 @@ def test_groups_do_not_depend_on_the_form_of_each_batch(monkeypatch, pool, colli
         assert list(map(equivalence_key, table.key_columns()[0].values())) == list(expected)
         wide_tables += table._wide is not None
     assert collides or None in pool or wide_tables == 12
+
+
+def test_lists_that_outgrow_the_exact_hash_stay_apart_and_encoded():
+    table, expected = GroupNumbers(rows_min=2), {}
+    digits = [[first, second] for first in range(-2, 80) for second in range(3)]
+    long = [[0] * length + [last] for length in range(10, 20) for last in (0, 1, 24)]
+    for lists in ([[0, 1], [1, 0]], digits, long, digits + long):
+        numbers = table.assign([typed_lists(ListColumn(lists))], None, len(lists))[0]
+        assert numbers.tolist() == [expected.setdefault(tuple(items), len(expected)) for items in lists]
+    assert table._wide is not None
 
 
 def test_a_few_python_lists_take_the_form_of_many_encoded_ones():
