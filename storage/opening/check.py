@@ -145,7 +145,10 @@ class Report(Struct):
             lines.append("  Only the latest state was checked, not the history.")
         if not self.is_locked:
             lines.append(f"  {UNLOCKED}")
-        lines += [f"  {file} is damaged or missing, but no state needs it." for file in self.unneeded]
+        lines += [
+            f"  {file} is damaged or missing, but the database does without it. Nothing needs to be done."
+            for file in self.unneeded
+        ]
         lines += [f"  ! {p.file} at byte {p.offset_bytes}: {p.message}" for p in self.problems]
         return "\n".join(lines)
 

@@ -11,7 +11,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.opening.salvage import salvage
 from memoradb.storage.properties.forms import Form
-from memoradb.storage.properties.values import ITEMS_FREE, LIST_MISFITS_MAX
+from memoradb.storage.properties.list_form import ITEMS_FREE, LIST_MISFITS_MAX
 from memoradb.storage.view import Element
 from tests.storage.work import calls_to
 from tests.storage.workload import slots
@@ -118,6 +118,16 @@ def test_lists_that_wait_in_the_side_table_do_not_end_the_typed_form():
             db.execute("MATCH (n:N {i: $i}) SET n.l = range(1, 40)", {"i": i})
         db.execute("MATCH (n:N {i: 9}) SET n.l = 'text'")
         assert values_of(db).state.misfits == {9: "text"} and read(db)[7] == list(range(1, 41))
+
+
+def test_the_first_waiting_list_decides_the_items_of_a_column_of_empty_lists():
+    with memoradb.open() as db:
+        fill(db, "[]", 100)
+        for i, value in enumerate((["a"] * 40, [1] * 40, ["b"] * 40)):
+            db.execute("MATCH (n:N {i: $i}) SET n.l = $l", {"i": i, "l": value})
+        expected = read(db)
+        db.storage.reclaimer.run()
+        assert values_of(db).state.misfits == {1: [1] * 40} and read(db) == expected
 
 
 def test_a_list_that_many_rows_ask_for_is_copied_once():
