@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
-from memoradb.core.columns import ConstantColumn, Kind, ListColumn, RaggedColumn, StringColumn, TypedColumn, lift
+from memoradb.core.columns import ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
@@ -127,7 +127,7 @@ def test_the_form_follows_the_first_values() -> None:
         ([1.5], Form.FLOAT, TypedColumn),
         ([True, None], Form.BOOLEAN, TypedColumn),
         (["a", "b", "a"], Form.STRING, StringColumn),
-        ([[1], None] * 16, Form.TYPED_LIST, RaggedColumn),
+        ([[1], None], Form.TYPED_LIST, ListColumn),
         ([[True], None], Form.LIST, ListColumn),
         ([1, "a"], Form.LIST, ListColumn),
         ([Date(1), None], Form.DATE, TemporalColumn),
