@@ -44,6 +44,12 @@ def test_a_cut_or_flipped_encoding_is_corrupt_or_has_values(lists, data):
         assert len(column.values()) == len(column)
 
 
+def test_codes_that_are_wider_than_a_dictionary_s_are_corrupt():
+    encoded = encode_typed_lists(typed_lists(ListColumn([["a"]])))
+    with pytest.raises(CorruptionError, match="width"):
+        decode_column(encoded[:-2] + bytes([8, 0, 0, 0, 0, 1, 0, 0, 0]))
+
+
 @given(LISTS, LISTS)
 def test_arrays_compare_as_their_lists_do(ones, others):
     pairs = [*zip(ones, others, strict=False), *zip(ones, ones, strict=True)]

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.columns import CodedLists, RaggedColumn
+from memoradb.core.columns import CodedLists, ListColumn, RaggedColumn
 from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.core.list_columns import ITEMS_MAX
 from memoradb.storage.format_policy import FixedFormat
@@ -12,7 +12,9 @@ from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.opening.salvage import salvage
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.list_form import ITEMS_FREE, LIST_MISFITS_MAX
+from memoradb.storage.properties.values import Values
 from memoradb.storage.view import Element
+from tests.storage.internals import as_written
 from tests.storage.work import calls_to
 from tests.storage.workload import slots
 from tests.traces import traces
@@ -98,6 +100,29 @@ def test_items_get_wider_between_checkpoints(tmp_path):
             assert read(db) == expected
     with memoradb.open(tmp_path) as db:
         assert read(db) == expected
+
+
+@pytest.mark.usefixtures("chunks")
+def test_items_that_get_wider_during_a_checkpoint_outlast_its_installation():
+    values, lists = Values(), [[i % 100] * 3 for i in range(ROWS)]
+    values.append(0, ListColumn(lists))
+    for wide in (1_000, 1 << 40):
+        sections = as_written(values.dump("p", values.pin(), lambda _: {}))
+        lists.append([wide])
+        values.append_one(len(lists) - 1, [wide])
+        values.installed("p", sections)
+        assert values.gather(slots(*range(len(lists)))).values() == lists
+
+
+@pytest.mark.parametrize("first", ["'text'", "i", "[true]", TAGS, NUMBERS])
+@both
+def test_many_lists_replace_and_follow_values_of_any_form(first, lists):
+    with memoradb.open() as db, memoradb.open() as expected:
+        fill(expected, lists, 600)
+        fill(db, first, 300)
+        db.execute(f"UNWIND range(300, 599) AS i CREATE (:N {{i: i, l: {lists}}})")
+        db.execute(f"MATCH (n:N) WHERE n.i < 300 WITH n, n.i AS i SET n.l = {lists}")
+        assert read(db) == read(expected) and list(inconsistencies(db.storage.store)) == []
 
 
 def test_a_growing_list_leaves_no_items_behind_and_a_checkpoint_makes_it_typed(tmp_path):
