@@ -362,11 +362,13 @@ def _next_failure(
 def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
     """Return the oracles for case ``i``: all cheap ones, the expensive ones in rotation, and those that suit it."""
     turn = ("batch", "rules", "kernels", "index", "past", "with", "rename", "spill", "commit", "compiled")
-    modes = [m for m in wanted if m not in turn and m not in _RARE]
+    modes = [m for m in wanted if m not in (*turn, "drafts") and m not in _RARE]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])
     elif list(wanted) in (["compiled"], ["writes"]):
         modes += wanted
+    if "drafts" in wanted and ("rules" in modes or len(wanted) == 1):
+        modes.append("drafts")
     for mode, clause in (("spill", "ORDER BY"), ("rename", "GROUP BY"), ("rename", "WITH DISTINCT")):
         if mode in wanted and mode not in modes and clause in query.text:
             modes.append(mode)

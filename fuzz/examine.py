@@ -28,6 +28,7 @@ MODES: Final = (
     "reference",
     "batch",
     "rules",
+    "drafts",
     "kernels",
     "index",
     "partition",

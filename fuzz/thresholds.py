@@ -287,6 +287,7 @@ TINY = {
     "storage.properties.list_form.SIDE_ITEMS_MIN": 1,
     "core.columns._GATHERED_STRINGS_MIN": 0,
     "memql.kernels.ragged.SPARSE_SHARE": 1,
+    "memql.optimize.drafts.NODES_MIN": 1,
     "memql.kernels.wide_keys.ITEMS_MAX": 12,
 }
 """The tiny value of each threshold, by the module that defines it.

@@ -11,7 +11,8 @@ Writers meet in two ways:
   has seen nothing yet, and only if the transaction is serializable.
 
 ``Restart`` says which of these a statement allows. A server's event loop and its reader processes, which stop a
-statement and send it here anew, ask the same value.
+statement and send it here anew, ask the same value. So does the planner before it gives an auto-commit read a draft
+(``optimize.drafts``). If that stops, the read runs again here, fully planned.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ from memoradb.storage.transactions.transaction import ExplicitTransaction, Trans
 from memoradb.storage.transactions.turns import Turn
 
 from .compiled.tier import Engines
+from .optimize.draft_budget import DraftStopped
 from .plan import nodes
 from .plan.restart import Restart
 from .syntax.ast import StatementMode
@@ -85,6 +87,10 @@ def auto_commit(engine: QueryEngine, execution: Execution, prepared: Prepared, s
             if statement is not None and engine.run_read is not None:
                 return engine.run_read(statement, prepared, given, snapshot, options)
             return engine.run(text, prepared, given, snapshot, options, None, None, execution.engines)
+        except DraftStopped:
+            execution.compiled_ns = 0  # feedback must not take the draft's time for the full plan's
+            prepared = structs.replace(engine.plan(execution, snapshot), follows_draft=True)
+            continue
         except _OVERTAKEN:  # also in a read, if a procedure without a declared mode has written
             if statement is None or not _retry(statement):
                 raise

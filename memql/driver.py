@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from memoradb.core.cancellation import uninterrupted
@@ -16,7 +17,7 @@ from .exec.runtime.materialise import Meter, shown
 from .exec.runtime.operator import Frame
 from .exec.runtime.profile import Profile
 from .exec.runtime.traversal import unweighted
-from .optimize import feedback
+from .optimize import drafts, feedback
 from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS
 from .plan.restart import Restart
@@ -43,7 +44,7 @@ def result_of(
         long_values = engine.storage.long_values()
         if long_values:
             context.output_rows = output_rows(physical, long_values)
-        pieces, count = _drain(physical, context, logical.columns, sum(long_values.values()))
+        pieces, count = _drain(physical, context, logical.columns, long_values)
         if writer is not None:
             writer.check_deletes()
             context.check()  # the last chance to cancel: a commit cannot be interrupted
@@ -69,7 +70,7 @@ def result_of(
         new = [remark.notification() for remark in context.notifications.values() if remark.description not in said]
         summary.notifications = [*summary.notifications, *new]
     if profile is not None and logical.mode is StatementMode.PROFILE:
-        _describe(engine, summary, physical, profile, view)
+        _describe(engine, summary, physical, profile, view, prepared.follows_draft)
     result = StatementResult(logical.columns, [], count, summary, pieces)
     result.is_small = context.rows_passed < feedback.ROWS_MIN
     return result
@@ -92,15 +93,19 @@ def direct_result(text: str, procedure: Procedure, context: Context) -> Statemen
 
 
 def _drain(
-    physical: PhysicalPlan, context: Context, columns: tuple[str, ...], long_bytes: int
+    physical: PhysicalPlan, context: Context, columns: tuple[str, ...], long_values: Mapping[str, int]
 ) -> tuple[list[list[Shown]], int]:
     options, logical = context.options or PLAIN_OPTIONS, physical.logical
-    batches = unweighted(context.batches(physical.root, Frame.top()), context)
+    if physical.draft is None:
+        weighted = context.batches(physical.root, Frame.top())
+    else:
+        weighted = drafts.run(physical.draft, physical.root, physical.costs, context, long_values)
+    batches = unweighted(weighted, context)
     # A write or a procedure may hold a lock, which must not wait for a client.
     if options.sink is not None and columns and logical.read_only and logical.restart is Restart.ANY_TIME:
         from .streamed import stream  # only servers need it
 
-        return stream(batches, context, columns, options.sink, long_bytes)
+        return stream(batches, context, columns, options.sink, sum(long_values.values()))
     pieces: list[list[Shown]] = []
     count = 0
     meter = Meter(context.hold)
@@ -127,13 +132,18 @@ def explained(
 
 
 def _describe(
-    engine: QueryEngine, summary: Summary, physical: PhysicalPlan, profile: Profile | None, view: GraphView
+    engine: QueryEngine,
+    summary: Summary,
+    physical: PhysicalPlan,
+    profile: Profile | None,
+    view: GraphView,
+    follows_draft: bool = False,
 ) -> None:
     # Imported lazily: only EXPLAIN and PROFILE need these modules.
     from .explain.report import report
     from .explain.text import text_of
     from .explain.tree import tree_of
 
-    said = report(physical, profile, lambda name: engine.procedures.stages(name, view))
+    said = report(physical, profile, lambda name: engine.procedures.stages(name, view), follows_draft)
     summary.plan = text_of(said)
     summary.plan_tree = tree_of(said)

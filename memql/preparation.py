@@ -7,6 +7,9 @@ One thread plans a new fingerprint while the others wait. The statements of our 
 A plan may *pin* parameters that supply labels, types or keys: it is correct only for their values. Other values get
 plans of their own, cached under the same keys with the values appended. All other parameters affect only estimates;
 ``optimize.plan_choice`` keeps several plans in one entry where those differ.
+
+A caller that can restart its statement may get a draft (``optimize.drafts``). The full plan replaces that when it is
+due, or as soon as another kind of caller asks.
 """
 
 from __future__ import annotations
@@ -78,6 +81,8 @@ class Prepared(Struct, frozen=True):
     """The text with EXPLAIN or PROFILE blanked out, if the plan was made for that."""
     has_stack_room: bool = False
     """Whether the caller has already made the room that a deep plan needs."""
+    follows_draft: bool = False
+    """Whether this run starts again after a draft has stopped."""
 
     def current(self, view: GraphView) -> Sequence[Notification]:
         """Return the notifications that still apply: what was missing at compile time may exist in ``view``."""
@@ -147,19 +152,21 @@ class Preparation(Struct):
         past: bool = False,
         given: Mapping[str, Value] | None = None,
         turn: int | None = None,
+        may_draft: bool = False,
     ) -> Prepared:
         """Return the plan for ``text``, compiling it on a cache miss.
 
         ``past`` marks ``view`` as historical; such plans are cached per schema version and approximate graph size.
         ``given`` holds the parameter values that the plan will run with. Calls with the same ``turn`` renew only one
-        plan of the previous generation, so that no writer pays for all statements of a procedure.
+        plan of the previous generation, so that no writer pays for all statements of a procedure. With ``may_draft``,
+        the plan may be a draft, and the caller must ask again without it if a run raises DraftStopped.
 
         Raises:
             MemQLError: the statement is invalid; the error includes its position.
         """
         given = given or {}
         if disabled_rules or len(text) > PLAN_CACHE_TEXT_BYTES:
-            compiled = self._compile(statement_text(text), view, {}, given, disabled_rules)
+            compiled = self._compile(statement_text(text), view, {}, given, disabled_rules, may_draft)
             return _prepared(text, PlanChoice(compiled, {}), {}, False)
         plans = self.present if view.spaces is None and not past else self._plans(view, past)
         version = (view.schema_version, _size(view) if past else view.generation)
@@ -174,13 +181,17 @@ class Preparation(Struct):
             self._renewed_at = turn
         if prepared is None:
             try:
-                prepared = self._by_fingerprint(text, view, past, version, given)
+                prepared = self._by_fingerprint(text, view, past, version, given, may_draft=may_draft)
             except MemQLError as error:
                 raise _with_stored_name(error, text, view) from None
         if prepared.plan.pinned:
             prepared = self._for_pinned(text, prepared, view, past, version, given)
         if prepared.plan.logical.mode is not _EXECUTE:
-            return self._as_it_would_run(text, prepared, view, past, given)
+            return self._as_it_would_run(text, prepared, view, past, given, may_draft)
+        if (draft := prepared.plan.draft) is not None and not (may_draft and draft.claim_run()):
+            drafted, prepared = prepared, _fully_planned(plans, prepared, view, given)
+            if plans.by_text.peek(text, version) is drafted:
+                plans.by_text.put(text, version, prepared)
         return _for_values(prepared, view, given) if prepared.choice.depends_on_values else prepared
 
     def _for_pinned(
@@ -212,11 +223,12 @@ class Preparation(Struct):
         return prepared
 
     def _as_it_would_run(
-        self, text: str, fresh: Prepared, view: GraphView, past: bool, given: Mapping[str, Value]
+        self, text: str, fresh: Prepared, view: GraphView, past: bool, given: Mapping[str, Value], may_draft: bool
     ) -> Prepared:
         """Give EXPLAIN or PROFILE the plan that the statement gets without that word. They give no feedback.
 
         If that has the same operators as the ``fresh`` plan, the latter is shown, whose estimates are for these values.
+        EXPLAIN never gets a draft.
         """
         fresh.plan.runs.watched = False
         keywords = re.match(_MODE, text)
@@ -224,12 +236,15 @@ class Preparation(Struct):
         plain_text = text[: keywords.start(1)] + " " * len(keywords[1]) + text[keywords.end() :]
         if fingerprint(plain_text).key not in self._plans(view, past).by_fingerprint:
             return fresh
-        cached = self.prepare(plain_text, view, (), past, given)
+        logical = fresh.plan.logical
+        may_draft = may_draft and logical.mode is StatementMode.PROFILE and not logical.verbose
+        cached = self.prepare(plain_text, view, (), past, given, may_draft=may_draft)
         with STACK_ROOM if cached.plan.deep else nullcontext():
             actual = cached.plan.for_view(view, None, {**given, **cached.literals})
-            if not actual.revision and _operators(actual) == _operators(fresh.plan):
+            are_full = actual.draft is None and fresh.plan.draft is None
+            if are_full and not actual.revision and _operators(actual) == _operators(fresh.plan):
                 return fresh
-        logical = replace(actual.logical, mode=fresh.plan.logical.mode, verbose=fresh.plan.logical.verbose)
+        logical = replace(actual.logical, mode=logical.mode, verbose=logical.verbose)
         shown = replace(actual, logical=logical, reasons=fresh.plan.reasons, runs=RunState(), _variants={})
         return replace(
             cached, plan=shown, choice=fresh.choice, notifications=fresh.notifications, plain_text=plain_text
@@ -249,6 +264,7 @@ class Preparation(Struct):
         given: Mapping[str, Value],
         variant: str = "",
         unpinned: Collection[str] = (),
+        may_draft: bool = False,
     ) -> Prepared:
         """Handle a miss in the first level. ``variant`` extends both keys; a new plan does not see ``unpinned``."""
         plans, key = self._plans(view, past), text + variant
@@ -256,7 +272,7 @@ class Preparation(Struct):
 
         def prepare() -> Prepared:
             prepared = plans.by_text.peek(key, version)  # another thread may have been quicker
-            return prepared or self._planned(plans, text, lifted, view, version, given, variant, unpinned)
+            return prepared or self._planned(plans, text, lifted, view, version, given, variant, unpinned, may_draft)
 
         if plans.by_fingerprint.peek(lifted.key + variant, version) is None:
             prepared = plans.planning.run((lifted.key + variant, version), prepare, while_waiting)
@@ -276,6 +292,7 @@ class Preparation(Struct):
         given: Mapping[str, Value],
         variant: str,
         unpinned: Collection[str],
+        may_draft: bool,
     ) -> Prepared:
         """Find or make the plan for a fingerprint, and enter it in both levels."""
         key = text + variant
@@ -286,7 +303,7 @@ class Preparation(Struct):
             for name in unpinned:
                 values.pop(name, None)
             try:
-                compiled = self._compile(lifted.key, view, types, values)
+                compiled = self._compile(lifted.key, view, types, values, may_draft=may_draft)
             except Cancelled, DeadlineExceeded:
                 raise
             except MemoraDBError as error:
@@ -326,6 +343,7 @@ class Preparation(Struct):
         parameter_types: Mapping[str, Type],
         parameters: Mapping[str, Value],
         disabled_rules: Collection[str] = (),
+        may_draft: bool = False,
     ) -> PhysicalPlan:
         # Imported here: a database whose statements are all cached never loads the parser.
         from .bind.catalog import GraphCatalog
@@ -340,7 +358,7 @@ class Preparation(Struct):
         def planned() -> PhysicalPlan:
             with remembering():
                 logical = _with_conditional_remarks(plan_statement(statement, text, catalog, parameter_types), view)
-                made = plan(logical, view, disabled_rules, parameters=parameters, costs=self.costs)
+                made = plan(logical, view, disabled_rules, parameters=parameters, costs=self.costs, may_draft=may_draft)
             return replace(made, pinned={**made.pinned, **labels}, dynamic_labels=frozenset(labels))
 
         try:
@@ -416,6 +434,26 @@ def _size(view: GraphView) -> int:
     """Return a size class of the graph, which changes when its node or relationship count crosses a power of two."""
     statistics = view.statistics
     return statistics.nodes().bit_length() << 8 | statistics.relationships().bit_length()
+
+
+def _fully_planned(plans: Plans, prepared: Prepared, view: GraphView, given: Mapping[str, Value]) -> Prepared:
+    """Return ``prepared`` with the full plan in place of its draft. One thread makes that plan."""
+    choice, drafted = prepared.choice, prepared.plan
+    values = {**given, **prepared.literals}
+
+    def replace_draft() -> None:
+        draft = drafted.draft
+        assert draft is not None
+        if draft.is_replaced:
+            return
+        full = _replanned(drafted, view, values, {})
+        full.tier.runs = draft.runs  # so that the draft does not delay compilation
+        full = replace(full, draft=None, dynamic_labels=drafted.dynamic_labels, other_values=drafted.other_values)
+        choice.start_with(full, values)
+        draft.is_replaced = True
+
+    plans.planning.run(choice, replace_draft, while_waiting)
+    return replace(prepared, plan=choice.first)
 
 
 def _for_values(prepared: Prepared, view: GraphView, given: Mapping[str, Value]) -> Prepared:

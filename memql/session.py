@@ -151,9 +151,10 @@ class QueryEngine:
         disabled_rules: Collection[str] = (),
         past: bool = False,
         given: Mapping[str, Value] | None = None,
+        may_draft: bool = False,
     ) -> Prepared:
         """Return the cached or newly compiled plan for ``text``; see ``Preparation.prepare``."""
-        return self.preparation.prepare(text, view, disabled_rules, past, given)
+        return self.preparation.prepare(text, view, disabled_rules, past, given, may_draft=may_draft)
 
     def forget_plans(self) -> None:
         """Drop all cached plans, as needed after registering a procedure or function."""
@@ -353,10 +354,11 @@ class QueryEngine:
 
     # --- prepare, and choose a view
 
-    def plan(self, execution: Execution, view: GraphView) -> Prepared:
+    def plan(self, execution: Execution, view: GraphView, may_draft: bool = False) -> Prepared:
         """Prepare a statement for a view of the present graph."""
-        rules = execution.options.disabled_rules
-        execution.prepared = prepared = self.preparation.prepare(execution.text, view, rules, False, execution.given)
+        text, rules = execution.text, execution.options.disabled_rules
+        prepared = self.preparation.prepare(text, view, rules, False, execution.given, None, may_draft)
+        execution.prepared = prepared
         execution.compiled_ns = execution.compiled_ns or self.clock.monotonic_ns()
         return prepared
 
@@ -379,7 +381,8 @@ class QueryEngine:
         """Run a statement on the latest snapshot. A snapshot keeps files mapped, so long waits do without one."""
         spaces = execution.options.caller.spaces
         snapshot = self.storage.snapshot(spaces)
-        prepared = self.plan(execution, snapshot)
+        # A guarded view does not show the work that hidden elements cause, so no budget could count it.
+        prepared = self.plan(execution, snapshot, snapshot.spaces is None)
         if self.arrivals is not None:
             schema_version, snapshot = snapshot.schema_version, None
             self._catch_up(self._catch_up_of(prepared), execution)

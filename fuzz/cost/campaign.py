@@ -1,4 +1,4 @@
-"""Compares each statement with its other spellings, its plans without each rule, and its compiled form.
+"""Compares each statement with its other spellings, its plans without each rule, its draft and its compiled form.
 
 Between these statements, it runs others on graphs of several sizes, and judges their growth.
 
@@ -53,6 +53,8 @@ ACCEPTED: Final = (WHOLE_SET, COLLECTED)
 """The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
 
 COMPILED: Final = "compiled"
+DRAFT: Final = "as a draft"
+RESTARTED: Final = "after a stopped draft"
 
 
 class Cliff(NamedTuple):
@@ -118,8 +120,12 @@ class _Trial:
             rules = self.timings[PLAIN].plan.rules if self.timings[PLAIN].ms > FLOOR_MS else ()
             self._switched = [self._add(f"without {rule}", Way(plain, (rule,))) for rule in dict.fromkeys(rules)]
             self._add(COMPILED, Way(plain, is_compiled=True))
+            for name, way in ((DRAFT, Way(plain, draft="whole")), (RESTARTED, Way(plain, draft="stopped"))):
+                if (timing := stopwatch.measure_draft(way)) is not None:
+                    self.ways[name], self.timings[name] = way, timing
         for name in dict.fromkeys(name for cliff in self.cliffs() for name in (cliff.slow, cliff.quick)):
-            again = stopwatch.measure(self.ways[name])
+            way = self.ways[name]
+            again = (stopwatch.measure_draft(way) if way.draft else stopwatch.measure(way)) or self.timings[name]
             self.timings[name] = min(self.timings[name], again, key=lambda timing: timing.ms)
 
     def _add(self, name: str, way: Way) -> str:
@@ -139,8 +145,7 @@ class _Trial:
         spellings = self.spellings()
         pairs = spellings[:1] if spellings[0].ratio > CLIFF else spellings
         pairs += [self._compared(PLAIN, name) for name in self._switched]
-        if COMPILED in self.ways:
-            pairs.append(self._compared(COMPILED, PLAIN))
+        pairs += [self._compared(name, PLAIN) for name in (COMPILED, DRAFT, RESTARTED) if name in self.ways]
         return [pair for pair in pairs if pair.ratio > CLIFF]
 
 

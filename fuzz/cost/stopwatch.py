@@ -8,17 +8,19 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import closing, suppress
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 import memoradb
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.memql.explain.report import report
 from memoradb.memql.explain.text import text_of
+from memoradb.memql.optimize.draft_budget import DraftStopped
 from memoradb.memql.optimize.planner import PhysicalPlan
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.session import Options, StatementResult
 from memoradb.result import Result
 
+from ..oracles.drafts import drafted
 from ..oracles.engine import Bench
 from ..oracles.outcomes import Known
 from ..strategies.queries import Query
@@ -44,6 +46,8 @@ class Way(NamedTuple):
     without: tuple[str, ...] = ()
     """The rules that are switched off."""
     is_compiled: bool = False
+    draft: Literal["", "whole", "stopped"] = ""
+    """Whether it runs on a draft, and whether that is made to stop early."""
 
 
 class Timing(NamedTuple):
@@ -81,6 +85,23 @@ class Stopwatch:
             timings.append(self._read(way))
         return min(timings, key=lambda timing: timing.ms)
 
+    def measure_draft(self, way: Way) -> Timing | None:
+        """Measure a read's draft, or return None if it gets none. If it stops, the rows are the full plan's."""
+        prepared = drafted(self._database, way.query, way.draft == "stopped")
+        if prepared is None:
+            return None
+        given, options = normalise_parameters(way.query.parameters), Options(timeout_ms=LIMIT_MS)
+        engine, view = self._database.query_engine, self._database.snapshot()
+        engine.compiler.hot_runs = _NEVER
+        began = self._clock()
+        try:
+            return self._timed(partial(engine.run, way.query.text, prepared, given, view, options), prepared.plan)
+        except DraftStopped:
+            wasted_ms = 1e3 * (self._clock() - began)
+        full = self._read(way)
+        # The full plan has had no feedback yet, so its time would not tell of the draft.
+        return full._replace(ms=wasted_ms, plan=prepared.plan)
+
     def peak_bytes(self, way: Way) -> int:
         """Return the most memory that a read allocates. Tracing slows it, so this is a run of its own."""
         run, _ = self._prepared(way)
@@ -101,7 +122,9 @@ class Stopwatch:
         return partial(engine.run, text, prepared, given, view, options), prepared.plan
 
     def _read(self, way: Way) -> Timing:
-        run, plan = self._prepared(way)
+        return self._timed(*self._prepared(way))
+
+    def _timed(self, run: Callable[[], StatementResult], plan: PhysicalPlan) -> Timing:
         began = self._clock()
         try:
             result = run()

@@ -2,6 +2,7 @@
 
 * Batch sizes of 1, 2 and 3 rows instead of 16K.
 * Each rewrite rule disabled, and all of them.
+* A draft, a restart after it, and the full plan (``drafts``).
 * Vectorised kernels forced on, and off.
 * Indexes created, scanned in order wherever that is possible, and dropped again.
 * The database closed and reopened.
@@ -23,6 +24,7 @@ from msgspec import structs
 
 from memoradb.memql.bind.aggregation import contains_aggregate
 from memoradb.memql.cost.constants import Costs
+from memoradb.memql.optimize import drafts
 from memoradb.memql.rewrite.switches import KERNEL, switches
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
@@ -31,6 +33,7 @@ from memoradb.memql.syntax.printer import print_query
 
 from ..strategies.queries import Query
 from .agreement import Finding
+from .drafts import stages
 from .engine import CHANGES, Bench, Prepared
 from .outcomes import Outcome
 from .reference.matching import FUNCTIONS
@@ -83,8 +86,8 @@ def batch_bounds(bench: Bench, query: Query) -> Variants:
 def rules_off(bench: Bench, query: Query) -> Variants:
     """Run the query without each rule that fired, without any rule or alternative, and with rarely chosen plans."""
     fired = dict.fromkeys(bench.fired_rules(query))
-    for rule in fired:
-        yield Variant(f"without {rule}", bench.engine(query, Options(disabled_rules=(rule,))))
+    for rule in fired:  # without a draft, which would hide the plan that takes the rule's place
+        yield Variant(f"without {rule}", bench.engine(query, Options(disabled_rules=(rule, drafts.SWITCH))))
     if fired:
         yield Variant("without rewriting", bench.engine(query, Options(disabled_rules=PLAIN)))
     if "MATCH" in query.text and any(
@@ -130,7 +133,7 @@ def _with_costs(bench: Bench, query: Query, costs: Costs, rivals: tuple[str, ...
     usual, preparation.costs = preparation.costs, costs
     try:  # disabling a competing alternative also bypasses the plan cache
         bench.fired_rules(query, rivals)
-        return bench.engine(query, Options(disabled_rules=rivals))
+        return bench.engine(query, Options(disabled_rules=(*rivals, drafts.SWITCH)))
     finally:
         preparation.costs = usual
 
@@ -172,6 +175,7 @@ def _looking_back(bench: Bench, query: Query, transaction: int) -> Variants:
 VARIANTS: Final[dict[str, Callable[[Bench, Query], Variants]]] = {
     "batch": batch_bounds,
     "rules": rules_off,
+    "drafts": stages,
     "kernels": kernels,
     "index": indexes,
     "past": past,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal
 
 from msgspec import Struct
 
@@ -20,6 +20,9 @@ WARNED_FROM: Final = 10.0
 
 CHANGED_MAX: Final = 6
 """The maximum number of removed lines, and of added lines, shown per rule application."""
+
+type Stage = Literal["draft", "full", "restarted"]
+"""Which plan ran: a draft, the full plan, or the full plan after a draft had stopped."""
 
 _RULE_NAMES: Final = frozenset(rule.__name__ for rule in RULES)
 
@@ -60,6 +63,7 @@ class Report(Struct, frozen=True):
     calibrated: bool
     bytes_most: int | None = None
     disk_bytes_most: int | None = None
+    stage: Stage = "full"
 
     @property
     def profiled(self) -> bool:
@@ -83,10 +87,15 @@ def numbered(lines: list[PlanLine]) -> list[tuple[int, PlanLine]]:
     return found
 
 
-def report(plan: PhysicalPlan, profile: Profile | None = None, stages: Stages | None = None) -> Report:
+def report(
+    plan: PhysicalPlan, profile: Profile | None = None, stages: Stages | None = None, follows_draft: bool = False
+) -> Report:
     """Build the report for ``plan``, including measurements if ``profile`` is given."""
     verbose = plan.reasons is not None
     taken = {name: alternative_in_words(name) for name in plan.rules if name in ALTERNATIVES}
+    stage: Stage = "restarted" if follows_draft else "full"
+    if plan.draft is not None:
+        stage = "draft"
     return Report(
         verbose,
         logical_lines(plan.rewritten),
@@ -100,6 +109,7 @@ def report(plan: PhysicalPlan, profile: Profile | None = None, stages: Stages | 
         plan.costs != DEFAULT_COSTS,
         None if profile is None else profile.bytes_most,
         None if profile is None else profile.disk_bytes_most,
+        stage,
     )
 
 

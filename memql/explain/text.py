@@ -27,6 +27,11 @@ STATISTICS_SHOWN: Final = 60
 SURPRISES_SHOWN: Final = 8
 """The maximum number of misestimates listed as warnings; the tree marks all of them."""
 
+_STAGES: Final = {
+    "draft": "A draft ran, since it was cheaper than full planning. EXPLAIN shows the full plan.",
+    "restarted": "A draft was stopped, and the statement started again with this full plan.",
+}
+
 _Column = tuple[str, int, Callable[[PlanLine], str]]
 
 
@@ -41,6 +46,8 @@ def text_of(report: Report) -> str:
     if report.corrections:
         shown = "; ".join(f"{clean(part)} x {factor:.3g}" for part, factor in report.corrections.items())
         parts.append("\n".join(wrapped(f"Estimates corrected by what runs have shown: {shown}", WIDTH_MAX, "  ")))
+    if report.stage in _STAGES:
+        parts.append(_STAGES[report.stage])
     if report.profiled:
         parts.append(_memory(report))
         if report.surprises:

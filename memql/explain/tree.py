@@ -18,6 +18,7 @@ The root also has ``statement``, with these fields:
     corrections, revision           correction factors learned from earlier runs; number of replans
     costs                           "default", or "calibrated" after ``memoradb calibrate``
     bytes_held, disk_bytes          PROFILE: the statement's peak memory and size of temporary files
+    stage                           PROFILE: "draft", or "restarted" after one; omitted if only the full plan ran
     surprises                       PROFILE: ids of the operators with a q-error above 10, worst first
 """
 
@@ -106,6 +107,8 @@ def _statement(report: Report) -> dict[str, Value]:
     }
     if report.verbose:
         found["statistics"] = [{"of": clean(s.of), "known": clean(s.known)} for s in report.statistics]
+    if report.stage != "full":
+        found["stage"] = report.stage
     if report.profiled:
         found |= {"bytes_held": report.bytes_most, "disk_bytes": report.disk_bytes_most}
         found["surprises"] = [number for number, _ in report.surprises]

@@ -23,6 +23,7 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``split_or`` matches a pattern once per arm of an OR, if each has an index or a join.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
+- ``drafts`` runs a wide pattern on a greedy plan, within its ``draft_budget``, until full planning has paid off.
 - ``plan_choice`` picks the plan that suits a statement's values, which ``probes`` estimate.
 - ``on_demand`` defers the import of what simple statements do not need.
 """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from copy import copy
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.values import Value
@@ -35,6 +36,20 @@ if TYPE_CHECKING:
 
 PINNED_MAX: Final = 256
 """The maximum length of a name, and of a list of names, for which a plan is specialised."""
+
+NOT_IN_DRAFTS: Final = frozenset(
+    (
+        "count_by_subtraction",
+        "eager_aggregation",
+        "factorised_aggregation",
+        "fold_patterns",
+        "join_from_anchor",
+        "node_sets",
+        "ordered_index_scan",
+        "shared_hops",
+    )
+)
+"""The alternatives that plan a pattern a second time, or whose work a draft's budget cannot count."""
 
 
 def names_in(value: Value) -> str | list[str] | None:
@@ -81,6 +96,8 @@ class PlanningCatalog:
         self.scope = EMPTY
         """The input columns of the pattern that is being planned; see ``scoped``."""
         self.disabled = disabled
+        self.is_draft = False
+        """Whether patterns are ordered greedily; see ``drafts``."""
         self.used: set[str] = set()
         self._use_facts = use_facts
         self.facts: set[Fact] = set()
@@ -120,8 +137,19 @@ class PlanningCatalog:
             self.view, self._use_facts, self.disabled, self.parameters, self.corrections, self.costs
         )
         other.scope, other._online = self.scope, self._online
-        other.statistics = self.statistics
+        other.statistics, other.is_draft = self.statistics, self.is_draft
         other.conditions, other.patterns, other.lookups = self.conditions, self.patterns, self.lookups
+        return other
+
+    def for_draft(self) -> PlanningCatalog:
+        """Return a copy for planning a draft, which leaves no trace in this catalog."""
+        other = copy(self)
+        other.is_draft = True
+        other.disabled = NOT_IN_DRAFTS.union(self.disabled)
+        other.used = set(self.used)
+        other.facts = set(self.facts)
+        other.assumptions = set(self.assumptions)
+        other.conditions, other.patterns, other.lookups = {}, [], {}
         return other
 
     def scoped(self, scope: Scope) -> PlanningCatalog:

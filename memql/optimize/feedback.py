@@ -3,7 +3,7 @@
 A *watched* run counts the rows of each operator. The first run of a plan is watched. After an unusually slow run,
 finished or stopped, so is the next one with the same values. If an operator's output per input row is off by more than
 ``FACTOR``, the next run with those values replans with corrections (``cost.corrections``). Other values and other
-statements keep their plans, and no run is ever restarted.
+statements keep their plans, and feedback never restarts a run.
 
 Small runs are ignored, and an operator that was stopped early only gives a lower bound. Writing plans are never
 watched, since more than cost determines their shape.

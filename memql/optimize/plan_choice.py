@@ -37,12 +37,16 @@ class PlanChoice:
     __slots__ = ("_chosen", "_exact", "_plans", "depends_on_values", "first")
 
     def __init__(self, first: PhysicalPlan, parameters: Parameters) -> None:
-        self.first = first
-        self.depends_on_values = bool(first.probes)
-        """If false, ``first`` serves all values, and callers need not ask."""
         self._plans: list[tuple[_Point, PhysicalPlan]] = []
         self._chosen: dict[_Point, PhysicalPlan] = {}
         self._exact: PlanCache[PhysicalPlan] | None = None
+        self.start_with(first, parameters)
+
+    def start_with(self, first: PhysicalPlan, parameters: Parameters) -> None:
+        """Enter the plan that was made for ``parameters``, as the first or in place of a draft."""
+        self.first = first
+        self.depends_on_values = bool(first.probes)
+        """If false, ``first`` serves all values, and callers need not ask."""
         if first.probes and first.logical.parameters <= parameters.keys():
             self._plans.append((self._point(parameters), first))
 

@@ -26,6 +26,7 @@ from ..plan.nodes import LogicalNode
 from ..plan.properties import as_writer, parameters_of_writes
 from ..plan.restart import Restart
 from ..rewrite.driver import Firing, rewrite
+from . import drafts
 from .catalog import PlanningCatalog
 from .eager import place_barriers
 from .physical import plan_physical
@@ -96,6 +97,8 @@ class PhysicalPlan(Struct, frozen=True):
     """In a statement that writes, the columns that hold only parts of the parameters."""
     parameters_of_writes: frozenset[str] = frozenset()
     """The parameters that a row may read after an earlier row has written."""
+    draft: drafts.Draft | None = None
+    """Set if this is a draft, which only a caller that can restart the statement may run."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
@@ -175,6 +178,7 @@ def plan(
     parameters: Mapping[str, Value] | None = None,
     corrections: Applied | None = None,
     costs: Costs = DEFAULT_COSTS,
+    may_draft: bool = False,
 ) -> PhysicalPlan:
     """Apply the rewrite rules, then choose operators using the statistics, indexes and facts of ``view``.
 
@@ -186,6 +190,7 @@ def plan(
         parameters: values to use for estimates; the plan is correct for others too, unless it pins or assumes them.
         corrections: the factors learned from earlier runs.
         costs: the cost table of the database.
+        may_draft: whether the caller can run a draft.
     """
     corrections = corrections or Applied()
     catalog = PlanningCatalog(view, use_facts and logical.read_only, disabled_rules, parameters, corrections, costs)
@@ -199,6 +204,8 @@ def plan(
     rewritten, rules = rewrite(logical.root, catalog, disabled_rules, firings)
     if not logical.read_only:
         rewritten = place_barriers(rewritten)
+    if may_draft and (draft := _draft(logical, rewritten, rules, catalog)):
+        return draft
     root = plan_physical(rewritten, catalog)
     tier = _tier_of(logical, root, catalog)
     rules += tuple(sorted(catalog.used))
@@ -222,6 +229,34 @@ def plan(
         probes=probes_of(catalog, logical.parameters, _cost_ns(root))
         if logical.parameters and not tier.is_point
         else (),
+    )
+
+
+def _draft(
+    logical: LogicalPlan, rewritten: LogicalNode, rules: tuple[str, ...], catalog: PlanningCatalog
+) -> PhysicalPlan | None:
+    """Return a draft, if the statement may have one and that is estimated to cost less than full planning."""
+    price_ns = drafts.price_ns(logical, rewritten, catalog.costs)
+    if not price_ns or not catalog.enabled(drafts.SWITCH):
+        return None
+    own = catalog.for_draft()
+    root = plan_physical(rewritten, own)
+    if _cost_ns(root) >= price_ns:
+        return None
+    own.use(drafts.SWITCH)
+    return PhysicalPlan(
+        logical,
+        rewritten,
+        rules + tuple(sorted(own.used)),
+        root,
+        tuple(own.facts),
+        catalog.disabled,
+        Tier(refusal="it is a draft"),
+        costs=catalog.costs,
+        pinned=own.pinned,
+        assumptions=tuple(own.assumptions),
+        runs=RunState(is_final=True),  # its budget takes the place of feedback
+        draft=drafts.Draft(price_ns),
     )
 
 

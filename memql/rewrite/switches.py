@@ -51,6 +51,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "unroll_repetition": "Match a repeated relationship of a fixed length as single hops.",
     "length_bound": "Stop listing paths that are too long for a Top that sorts by their length.",
     "score_bounds": "Estimate the similarities that a Top sorts by, and compute only those that can be among its rows.",
+    "draft_plan": "Run a wide pattern on a greedy plan at first, which stops if it costs more than full planning.",
     "straight_line": "Compile a short statement into one Python function: a point statement at once, others when hot.",
 }
 """The physical alternatives, each with the description that EXPLAIN shows."""

@@ -17,7 +17,7 @@ import memoradb
 from memoradb.memql.cost import constants
 from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.explain.wording import alternative_in_words, duration
-from memoradb.memql.optimize import feedback, plan_choice, probes
+from memoradb.memql.optimize import drafts, feedback, plan_choice, probes
 from memoradb.memql.optimize.planner import PhysicalPlan
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.rewrite.rule import Rule
@@ -134,7 +134,11 @@ def optimizer_page(note: str) -> str:
         lines += [f"### {rule.__name__}", "", _law(rule), "", *_shown(rule.__name__, rule_example(rule.__name__))]
     lines += ["## Physical alternatives", "", cleandoc(_ALTERNATIVES), ""]
     for name in ALTERNATIVES:
-        lines += [f"### {name}", "", alternative_in_words(name), "", *_shown(name, alternative_example(name))]
+        lines += [f"### {name}", "", alternative_in_words(name), ""]
+        if name == drafts.SWITCH:
+            lines += ["EXPLAIN never shows it; see [drafts](#drafts).", ""]
+        else:
+            lines += _shown(name, alternative_example(name))
     return "\n".join(lines)
 
 
@@ -176,6 +180,9 @@ def _replanning() -> str:
         rows=f"{feedback.ROWS_MIN:,}",
         slow=duration(feedback.SLOW_NS),
         slower=feedback.SLOWER,
+        nodes=drafts.NODES_MIN,
+        price=duration(drafts.PRICE_OPERATORS * constants.DEFAULT_COSTS.operator_ns),
+        runs=drafts.RUNS_MAX,
     )
 
 
@@ -232,9 +239,24 @@ of one indexed value with at most one hop, skips the choice.
 
 EXPLAIN and PROFILE show the plan that the statement would get next with the same values.
 
+## Drafts
+
+Planning a pattern of {nodes} or more nodes often takes longer than running it. Such a read first gets a *draft*: a
+greedy join order, without the alternatives that are costly to plan. The draft runs if its estimated cost is below
+{price}, the *price* of full planning. The full plan replaces it after {runs} runs, or once its runs have together cost
+that price. The order of unsorted rows may change then.
+
+A run counts its rows and the relationships that it is about to read. If they cost more than the price, it stops, and
+the statement starts again with the full plan. The client gets no row before the draft has finished. EXPLAIN shows the
+full plan, and PROFILE says if a draft ran or was stopped.
+
+Only auto-commit reads of the present graph by unrestricted callers get a draft. They may consist of MATCH with single
+hops, WHERE, WITH and RETURN, with comparisons, arithmetic and aggregates. A statement with SKIP or LIMIT gets none, so
+that the pages of a result agree.
+
 ## When estimates prove wrong
 
-The first run of a plan counts each operator's rows. If an estimate is off by more than a factor of {factor} for the
+A full plan's first run counts each operator's rows. If an estimate is off by more than a factor of {factor} for the
 operator's actual input, the planner stores a correction for that subpattern or predicate. The statement is replanned
 before its next run with the same values, at most {most} times. Other values and other statements keep their plans. If a
 corrected plan proves slower, the earlier one returns. EXPLAIN lists the corrections.

@@ -88,6 +88,12 @@ class Trace(Protocol):
     def deleting(self, batch: Batch, columns: Iterable[Column]) -> None: ...
 
 
+class Budget(Protocol):
+    """Counts the work of a draft, and stops it; see ``optimize.draft_budget``."""
+
+    def charged(self, operator: Operator, batches: Iterator[Batch]) -> Iterator[Batch]: ...
+
+
 class Held:
     """The memory reservation of one operator activation, released when its ``with`` block exits."""
 
@@ -219,6 +225,8 @@ class Context:
     """Whether a row may write to an element that later rows read through a parameter."""
     trace: Trace | None = field(default=None, init=False, repr=False)
     """Set while rows run in waves."""
+    budget: Budget | None = field(default=None, init=False, repr=False)
+    """Set while a draft runs."""
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
@@ -449,6 +457,8 @@ class Context:
         batches = operator.run(frame, self) if self.trace is None else self.trace.batches(operator, frame)
         if self.output_rows and (rows := self.output_rows.get(operator)):
             batches = (batch.slice(start, start + rows) for batch in batches for start in range(0, batch.length, rows))
+        if self.budget is not None:
+            batches = self.budget.charged(operator, batches)
         if self.profile is not None:
             return self.profile.watch(operator, self._checked(operator, batches), frame.n)
         return batches if self.cancellation is None else self._checked(operator, batches)

@@ -40,11 +40,16 @@ class GreedySearch:
         self._dependent: dict[int, list[AccessPath]] = {}
         """For each variable's bit, the access paths whose lookup value reads that variable."""
 
-    def complete(self, state: State) -> State:
-        """Extend the partial plan ``state`` until it covers the whole pattern."""
+    def complete(self, state: State, start: str | None = None) -> State:
+        """Extend the partial plan ``state`` until it covers the whole pattern.
+
+        If no lookup or bound node offers a beginning, scan ``start``, or else the node with the fewest candidates.
+        """
         pattern = self._pattern
         self._seed(state)
         starts = [(min(p.rows for p in paths), variable) for variable, paths in pattern.paths.items()]
+        if start is not None:
+            starts.append((-inf, start))
         heapq.heapify(starts)
         while state.bound & pattern.all_nodes != pattern.all_nodes:
             connected = bool(self._queue)

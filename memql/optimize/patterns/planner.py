@@ -7,7 +7,7 @@ Two vertex sets are combined by an access path, an Expand, a multiway intersecti
 includes every single hop within it, so cycles are closed as early as possible. Predicates are applied as soon as
 their variables are bound. The sides of a join are disjoint, except that both may start from one anchor.
 
-Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
+Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX``, and those of drafts, are planned by ``greedy``.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from msgspec.structs import replace
 from ...exec.runtime.operator import Alternative
 from ...plan.pattern import PatternGraph
 from ..catalog import PlanningCatalog
+from ..probes import CHEAP_NS
 from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
@@ -91,6 +92,8 @@ class PatternPlanner:
         return self._recorded(final)
 
     def _best(self, root: State) -> State:
+        if self._pattern.catalog.is_draft:
+            return self._drafted(root)
         if len(self._pattern.vertices) < VERTICES_MAX:
             plain = self._neighbours(root)
             linked = self._joining.linked(plain, root.bound)
@@ -101,6 +104,14 @@ class PatternPlanner:
                     return self._together(best, root, neighbours if complete else plain)
         self._extensions.closing_power = CLOSING_POWER
         return self._met_halfway(self._greedy(root))
+
+    def _drafted(self, root: State) -> State:
+        """Return a greedy plan from the node with the most selective conditions, or else from the smallest label."""
+        self._extensions.closing_power = CLOSING_POWER
+        selective = self._greedy(root, min(self._pattern.paths, key=self._estimates.share, default=None))
+        if selective.cost < CHEAP_NS:
+            return selective
+        return min(selective, self._greedy(root), key=lambda state: state.cost)
 
     def _met_halfway(self, greedy: State) -> State:
         """Return a greedy plan, or a cheaper one that matches its last nodes from an anchor instead, and joins them."""
@@ -341,8 +352,8 @@ class PatternPlanner:
         """Return whether both join sides may start from the input; they must not share a solved relationship."""
         return all(state.solved == 0 for state in best[self._pattern.input])
 
-    def _greedy(self, state: State) -> State:
-        return GreedySearch(self._pattern, self._estimates, self._extensions, self._joining).complete(state)
+    def _greedy(self, state: State, start: str | None = None) -> State:
+        return GreedySearch(self._pattern, self._estimates, self._extensions, self._joining).complete(state, start)
 
 
 def _shown_chain(chain: Sequence[State]) -> str:

@@ -579,6 +579,10 @@ def join_from_anchor(p: Pieces) -> str:
     return f"{head}MATCH {cycle} WHERE {key} AND {test} RETURN {p.one(('count(*) AS n', 'a, b, c', 'c'))}"
 
 
+def draft_plan(p: Pieces) -> str:
+    return p.one((fold_patterns, multiway_intersection))(p)
+
+
 def multiway_intersection(p: Pieces) -> str:
     cycle = f"(a{p.label()}){p.arrow('r')}(b){p.arrow()}(c{p.label()}), (a){p.arrow()}(c)"
     more = f", (c){p.arrow()}(d), (d){p.arrow()}(a)" if p.chance(30) else ""
@@ -1009,6 +1013,7 @@ BIASED: Final[dict[str, Biased]] = {
         or_shares,
         join_from_anchor,
         multiway_intersection,
+        draft_plan,
         filter_adjacency,
         expand_into,
         expand_halves,

@@ -31,7 +31,7 @@ from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.paths import DEEP_PATHS
 from memoradb.memql.kernels.per_value import PER_VALUE
 from memoradb.memql.kernels.repeated import REPEATED
-from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
+from memoradb.memql.optimize import drafts, outer_join, physical, search_start, shared_hops, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, or_shares, ranges, repetitions
 from memoradb.memql.optimize.sets import planning, sites
 from memoradb.memql.rewrite.switches import KERNEL, all_but
@@ -85,7 +85,8 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
 def rules_of(bench: Bench, prepared: Prepared, disabled: tuple[str, ...] = ()) -> tuple[str, ...]:
     """Return the rules and alternatives used in a query's plan, or () if it does not compile."""
     try:
-        return bench.database.query_engine.prepare(prepared.query.text, bench.database.snapshot(), disabled).plan.rules
+        engine, view = bench.database.query_engine, bench.database.snapshot()
+        return engine.prepare(prepared.query.text, view, disabled, may_draft=True).plan.rules
     except MemoraDBError:
         return ()
 
@@ -168,6 +169,8 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(repetitions, "LEVEL_OPERATORS", 0)
     if name == KERNEL + DEEP_PATHS:
         monkeypatch.setattr(deep, "DEPTH_MIN", 1)
+    if name == drafts.SWITCH:
+        monkeypatch.setattr(drafts, "NODES_MIN", 1)
     if name == "smaller_end":
         monkeypatch.setattr(search_start, "SMALLER_RATIO", 0)
     watched = Watched(monkeypatch) if of_kernels else None
