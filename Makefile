@@ -277,6 +277,7 @@ options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SC
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
 options.recall = --against '$(AGAINST)' --only '$(ONLY)' --sizes '$(SIZES)' --rounds $(ROUNDS) --stores '$(STORES)'
 options.relational = --scale $(SCALE) --rounds $(ROUNDS)
+options.patterns = --against '$(AGAINST)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.retention = --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
@@ -291,7 +292,7 @@ options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ingestion ldbc lists manual mixed operations retention retrieval turnover updates users
+ONE_BLAS_THREAD := against beliefs ingestion ldbc lists manual mixed operations patterns retention retrieval turnover updates users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

@@ -17,6 +17,7 @@ only when it is named. ``ONLY=reads`` does so by the size of the store; ``bench 
 without an equality, and computes statistics by group.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
 maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads batches as frameworks do.
+``ONLY=patterns`` repeats the wide patterns of ``bench patterns``, which itself compares their first runs.
 ``ONLY=updates`` changes all values of a property, with each kind of index. For ``ONLY=stored-lists,json-results``, see
 ``bench lists``.
 
@@ -57,6 +58,7 @@ TABLES = {
     "twins": "bench.real.twins",
     "small": "bench.small.run",
     "items": "bench.mixed.items",
+    "patterns": "bench.patterns.run",
     "ranking": "bench.retrieval.ranking",
     "tabular": "bench.tabular.run",
     "sets": "bench.sets.repeated",

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final, TypeAlias
 
 import memoradb
+from bench.first_run import first_run_ms
 from bench.parts import part
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 
@@ -59,6 +60,11 @@ class Stores(ExitStack):
         self._originals = originals
         self._opened: dict[str, memoradb.Database] = {}
 
+    @property
+    def databases(self) -> Collection[memoradb.Database]:
+        """The copies that are open."""
+        return self._opened.values()
+
     def original(self, name: str, load: Callable[[Path], object]) -> Path:
         """Return the folder of a database, which ``load`` writes on first use."""
         original = self._originals / name
@@ -77,11 +83,18 @@ class Stores(ExitStack):
         return self._opened[name]
 
 
+def answer_of(rows: Collection[Any]) -> list[object]:
+    """Return the size, digest and start of an answer, regardless of its order."""
+    texts = sorted(repr(tuple(row)) for row in rows)
+    return [len(rows), hashlib.sha256(repr(texts).encode()).hexdigest()[:8], *texts[:2]]
+
+
 class Runner:
     """Each public method is a request."""
 
-    def __init__(self, workload: Workload) -> None:
+    def __init__(self, workload: Workload, databases: Collection[memoradb.Database] = ()) -> None:
         self._workload = workload
+        self._databases = databases
 
     def names(self) -> list[str]:
         return list(self._workload.statements)
@@ -105,8 +118,13 @@ class Runner:
             quickest_ms = min(quickest_ms, milliseconds)
         if not self._workload.compares_rows:
             return [len(rows)]
-        texts = sorted(repr(tuple(row)) for row in rows)
-        return [len(rows), hashlib.sha256(repr(texts).encode()).hexdigest()[:8], *texts[:2]]
+        return answer_of(rows)
+
+    def first_run(self, name: str) -> float:
+        """Return the milliseconds of one run without a cached plan. The workload must use ``Stores.opened``."""
+        with self._workload.statements[name]() as run:
+            assert self._databases, "no plan would be dropped"
+            return first_run_ms(run, self._databases, rounds=1)
 
     def sample(self, name: str) -> float:
         """Return the milliseconds of one run, or the median of several short ones."""
@@ -127,7 +145,7 @@ def run_statements(module: str, originals: str, limit_seconds: float, options: d
     """Answer each line of the standard input. If a statement does not finish, the answer is a string that says why."""
     answers, sys.stdout = sys.stdout, sys.stderr  # what a loader prints is no answer
     with Stores(Path(originals), limit_seconds) as stores:
-        runner = Runner(import_module(module).workload(stores, **options))
+        runner = Runner(import_module(module).workload(stores, **options), stores.databases)
         for request, *arguments in map(json.loads, sys.stdin):
             try:
                 answer = getattr(runner, request)(*arguments)

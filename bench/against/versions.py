@@ -50,6 +50,8 @@ class Versions(ExitStack):
         self._samples: int = rounds * self._runners[CHECKOUT]("samples_a_round")
         self.differences: list[str] = []
         """A line for each statement to which the versions gave different answers."""
+        self.answers: dict[str, object] = {}
+        """This checkout's answer to each statement that was measured."""
 
     def measure(self, name: str, skipped: Collection[str] = ()) -> dict[str, Time]:
         """Return the median time of each version. Those in ``skipped`` do not run the statement."""
@@ -67,15 +69,23 @@ class Versions(ExitStack):
                 answers[version] = answer
         if len(set(map(repr, answers.values()))) > 1:
             self.differences.append(f"{name}: {answers}")
+        self.answers[name] = answers.get(CHECKOUT)
+        return self._medians("sample", name, failures)
 
-        samples: dict[str, list[float]] = {version: [] for version in answers}
+    def first_runs(self, name: str) -> dict[str, Time]:
+        """Return each version's median time without a cached plan. Call ``measure`` before."""
+        return self._medians("first_run", name, {})
+
+    def _medians(self, request: str, name: str, failures: dict[str, Time]) -> dict[str, Time]:
+        """Let the versions that have not failed take turns with a request."""
+        samples: dict[str, list[float]] = {version: [] for version in self._runners}
         order = list(samples)
         for _ in range(self._samples):
             order.reverse()
             for version in order:
                 if version in failures or sum(samples[version]) > SAMPLES_MS_MAX:
                     continue
-                sample = self._runners[version]("sample", name)
+                sample = self._runners[version](request, name)
                 if isinstance(sample, str):
                     failures[version] = sample
                 else:

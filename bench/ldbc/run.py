@@ -21,6 +21,7 @@ from pathlib import Path
 from statistics import median
 from typing import Final
 
+from bench import first_run
 from bench.manual.pages import MEAN_TITLES, Table, markdown
 from bench.parts import CACHE, require_peers
 from bench.public.comparing import Figures, Method, compare, load_missing, rows_with_ratios
@@ -65,7 +66,8 @@ class Benchmark:
 
         texts = {engine: self.texts(engine, names) for engine in engines}
         limits = {engine: LIMIT_SECONDS[engine] * max(1, self.scale) for engine in engines}
-        method = Method("process_time", adapter_of, {"memoradb": self.cypher_values}, canonical, warm_only=True)
+        parameters = {"memoradb": self.cypher_values}
+        method = Method("process_time", adapter_of, parameters, canonical, warm_only=True, times_first_runs=True)
         return compare(self.databases(suite, engines), texts, names, limits, rounds, method)
 
     def precomputations(self, suite: str, names: list[str], rounds: int) -> dict[str, float]:
@@ -112,7 +114,7 @@ def table(
     """Measure the queries, and return their times with the ratios to the best peer."""
     benchmark = Benchmark(scale)
     titles = [f"{ENGINES[engine]}, ms" for engine in engines]
-    rows: Table = [["", *titles, "DuckDB's precomputation, ms", "Ratio to the best peer"]]
+    rows: Table = [["", *titles, first_run.TITLE, "DuckDB's precomputation, ms", "Ratio to the best peer"]]
     unconfirmed = []
     for suite, names in _selected(only):
         figures = benchmark.measure(suite, names, engines, rounds)

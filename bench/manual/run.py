@@ -22,6 +22,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
 
+from bench import first_run
 from bench.assistants.embed import VECTORS
 from bench.datasets import clone
 from bench.ingestion import run as ingestion
@@ -46,7 +47,7 @@ from bench.report import ROUNDS
 from bench.retrieval import beside, fusion, libraries, lucene, ranking
 from bench.saved import RESULTS, load, save
 from bench.sets import run as sets
-from bench.small.run import MEASURES, cell_name
+from bench.small.run import MEASURES, cell_name, first_runs
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 from bench.updates import run as updates
@@ -171,7 +172,7 @@ def queries() -> Table:
     """Measure some queries beside the best of Ladybug, DuckDB and SQLite."""
     rows = _rows_of("engine", ["engine", "--only", "queries,point,paths", "--rounds", str(ROUNDS), "--budget", "0.05"])
     peers = {"duckdb": "DuckDB", "ladybug": "Ladybug", "sqlite": "SQLite"}
-    shown = ((words, rows[f"{name}, warm plan"]) for name, words in QUERIES.items())
+    shown = ((words, rows[f"{name}, warm plan"], rows[f"{name}, new plan"]) for name, words in QUERIES.items())
     table = [
         [
             words,
@@ -179,10 +180,11 @@ def queries() -> Table:
             row["reference"],
             peers[row["reference_name"]],
             row["on_all_cores"] or row["reference"],
+            new["measured"],
         ]
-        for words, row in shown
+        for words, row, new in shown
     ]
-    return [["", "MemoraDB, ms", "Best peer, ms", "Peer", "Best peer on all cores, ms"], *table]
+    return [["", "MemoraDB, ms", "Best peer, ms", "Peer", "Best peer on all cores, ms", first_run.TITLE], *table]
 
 
 def public() -> Table:
@@ -246,10 +248,11 @@ def drawings(kept: str) -> Table:
 def small() -> Table:
     """Measure short statements, as the ratio of each hard case to its easy one."""
     rows = _rows_of("small", ["small", "--only", ",".join(TIMED_CONDITIONS)])
-    table: Table = [["", "Plain graph, ms", *TIMED_CONDITIONS]]
+    first = first_runs()
+    table: Table = [["", "Plain graph, ms", "First run, ms", *TIMED_CONDITIONS]]
     for name in STATEMENTS:
         ratios = [round(rows[cell_name(name, condition)]["ratio"], 1) for condition in TIMED_CONDITIONS]
-        table.append([name, rows[cell_name(name, "nodes")]["reference"], *ratios])
+        table.append([name, rows[cell_name(name, "nodes")]["reference"], first[name], *ratios])
     return table
 
 

@@ -23,6 +23,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 import memoradb
+from bench import first_run
 from bench.manual.pages import Table
 from bench.report import ROUNDS, alternate
 
@@ -65,10 +66,13 @@ QUESTIONS: Final = {
 }
 
 
-def _memoradb(stack: ExitStack, nodes: int) -> Callable[[Question], Sequence[Any]]:
+def _opened(stack: ExitStack, nodes: int) -> memoradb.Database:
     folder = Path(stack.enter_context(TemporaryDirectory()))
     Graph(chain, nodes).write(folder)
-    database = stack.enter_context(memoradb.open(folder))
+    return stack.enter_context(memoradb.open(folder))
+
+
+def _memoradb(database: memoradb.Database, nodes: int) -> Callable[[Question], Sequence[Any]]:
     return lambda asked: database.execute(asked.memql.replace("HOPS", "*").replace("LAST", str(nodes - 1))).rows[0]
 
 
@@ -139,12 +143,13 @@ def _slow_peer(answer: Answer, expected: Sequence[Any]) -> float | str:
 def table(nodes: int = NODES, rounds: int = ROUNDS, with_slow_peers: bool = True) -> Table:
     """Measure each question on a list of ``nodes`` nodes, and on one that is ten times as long."""
     with ExitStack() as stack:
-        systems = {"MemoraDB": _memoradb(stack, nodes), "SQLite": _sqlite(stack, nodes)}
-        systems["Tenfold"] = _memoradb(stack, 10 * nodes)
+        database = _opened(stack, nodes)
+        systems = {"MemoraDB": _memoradb(database, nodes), "SQLite": _sqlite(stack, nodes)}
+        systems["Tenfold"] = _memoradb(_opened(stack, 10 * nodes), 10 * nodes)
         slow = {"DuckDB": _duckdb(stack, nodes)} if with_slow_peers else {}
         if with_slow_peers and find_spec("ladybug") is not None:
             slow["Ladybug"] = _ladybug(stack, nodes)
-        rows: Table = [["Question", *(f"{name}, ms" for name in (*systems, *slow)), "Tenfold, MB"]]
+        rows: Table = [["Question", *(f"{name}, ms" for name in (*systems, *slow)), "Tenfold, MB", first_run.TITLE]]
         for name, question in QUESTIONS.items():
             expected = systems["SQLite"](question)
             if tuple(systems["MemoraDB"](question)) != expected:
@@ -152,5 +157,6 @@ def table(nodes: int = NODES, rounds: int = ROUNDS, with_slow_peers: bool = True
             works = {system: partial(_time_ms, partial(ask, question)) for system, ask in systems.items()}
             times = alternate(works, rounds)
             others = [_slow_peer(partial(ask, question), expected) for ask in slow.values()]
-            rows.append([name, *times.values(), *others, _peak_mb(partial(systems["Tenfold"], question))])
+            first = first_run.first_run_ms(partial(systems["MemoraDB"], question), [database])
+            rows.append([name, *times.values(), *others, _peak_mb(partial(systems["Tenfold"], question)), first])
     return rows

@@ -165,10 +165,12 @@ def table() -> Table:
     lines = [line for line in paths.lines() if line.name in SHOWN]
     with Versions(paths.__name__, "", ROUNDS, LIMIT_SECONDS) as versions:
         times = measure(lines, versions, "")
-    rows: Table = [["Graph / starts / statement", *(f"{variant.capitalize()}, ms" for variant in VARIANTS)]]
+        first = {line.name: versions.first_runs(line.cell_name("plain"))[CHECKOUT] for line in lines}
+    titles = [f"{variant.capitalize()}, ms" for variant in VARIANTS]
+    rows: Table = [["Graph / starts / statement", *titles, "Plain, first run, ms"]]
     for line in lines:
         cells = (times[line.cell_name(variant)][CHECKOUT] if variant in line.graphs else "" for variant in VARIANTS)
-        rows.append([f"`{line.name}`", *cells])
+        rows.append([f"`{line.name}`", *cells, first[line.name]])
     return rows
 
 

@@ -11,12 +11,14 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import geometric_mean, median
 from typing import Any
 
 from bench.engine.adapters import Engine, Parameters, Rows
+from bench.first_run import first_run_ms
 from bench.report import rounded
 from memoradb.core.errors import MemoraDBError
 
@@ -54,6 +56,15 @@ class Method:
     """Converts a query's rows before they are compared."""
     warm_only: bool = False
     """Saves time: only the first round has cold runs, and an outrun peer's query is not repeated."""
+    times_first_runs: bool = False
+    """At the end, MemoraDB runs each query without a cached plan, which gives the further state ``first``."""
+
+
+@dataclass(frozen=True)
+class FirstRun:
+    """Asks MemoraDB's process for the milliseconds of a query without a cached plan."""
+
+    query: str
 
 
 def load_missing(
@@ -90,7 +101,12 @@ def serve(pipe: Connection, path: Path, texts: dict[str, str], method: Method) -
             cold_seconds.clear()
             pipe.send(None)
             continue
-        values = method.parameters.get(path.name, {}).get(query, {})
+        parameters = method.parameters.get(path.name, {})
+        if isinstance(query, FirstRun):
+            run = partial(engine.run, query.query, parameters.get(query.query, {}))
+            pipe.send(first_run_ms(run, [engine.db]))
+            continue
+        values = parameters.get(query, {})
         times = [cold_seconds[query]] if query in cold_seconds else []
         answers = []
         try:
@@ -133,7 +149,7 @@ class Worker:
         self._pipe.send(None)
         self._pipe.recv()
 
-    def measure(self, query: str, limit: float | None) -> Any:
+    def measure(self, query: str | FirstRun, limit: float | None) -> Any:
         self._pipe.send(query)
         try:
             if self._pipe.poll(limit and 2 * limit):
@@ -178,9 +194,18 @@ def compare(
                 if not any(isinstance(run, str) for run in runs[query, name]):
                     limit = limits[name]
                     runs[query, name].append(workers[name].measure(query, limit and limit * slack))
+    first: dict[str, float | str] = {}
+    for query in queries if method.times_first_runs else ():
+        if not isinstance(runs[query, "memoradb"][-1], str):
+            limit = limits["memoradb"]
+            first[query] = workers["memoradb"].measure(FirstRun(query), limit and 10 * limit)
     for worker in workers.values():
         worker.stop()
-    return {query: summarise(query, {name: runs[query, name] for name in workers}) for query in queries}
+    figures = {query: summarise(query, {name: runs[query, name] for name in workers}) for query in queries}
+    for query, ms in first.items():
+        if isinstance(own := figures[query]["memoradb"], dict):
+            own["first"] = ms if isinstance(ms, str) else rounded(ms)
+    return figures
 
 
 def is_outrun(name: str, runs: dict[str, list[Any]]) -> bool:
@@ -222,10 +247,11 @@ def ratio(row: dict[str, Any], state: str) -> float:
 
 
 def rows_with_ratios(figures: Figures, mean_title: str) -> list[list[Any]]:
-    """Return each query's warm times and its ratio to the best peer, and then the geometric mean of the ratios."""
+    """Return each query's warm times, MemoraDB's first run and the warm ratio to the best peer, and then their mean."""
     rows, ratios = [], []
     for title, row in figures.items():
         times = [cell if isinstance(cell, str) else cell["warm"] for cell in row.values()]
+        times.append("" if isinstance(row["memoradb"], str) else row["memoradb"].get("first", ""))
         if isinstance(row["memoradb"], str) or math.isnan(ratio(row, "warm")):
             rows.append([title, *times, ""])
         else:

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Final
 
 import memoradb
+from bench import first_run
 from bench.against.runner import Run, Stores, Workload
 from bench.datasets import SOURCES
 from bench.manual.pages import MEAN_TITLES, Table, markdown
@@ -83,7 +84,7 @@ def measure(
     titles = {re.sub(r"\W+", "_", title): title for title in statements}  # DuckDB prepares each under this name
     texts = {engine: {query: statements[title].text(engine) for query, title in titles.items()} for engine in ENGINES}
     limits = dict.fromkeys(ENGINES, limit_seconds)
-    figures = compare(home, texts, list(titles), limits, rounds, Method("process_time"))
+    figures = compare(home, texts, list(titles), limits, rounds, Method("process_time", times_first_runs=True))
     return {titles[query]: row for query, row in figures.items()}
 
 
@@ -101,7 +102,7 @@ def table(packages: str, only: str = "", rounds: int = ROUNDS, limit_seconds: fl
 
 def table_of(figures: Figures) -> Table:
     """Return the times with their ratios to the best peer. Exit if the engines' answers differ."""
-    rows: Table = [["", *(f"{name}, ms" for name in ENGINES.values()), "Ratio to the best peer"]]
+    rows: Table = [["", *(f"{name}, ms" for name in ENGINES.values()), first_run.TITLE, "Ratio to the best peer"]]
     rows += rows_with_ratios(figures, MEAN_TITLES["real"])
     if any("differs" in row for row in rows):
         raise SystemExit(f"{markdown(rows)}\n\nThe engines' answers differ.")

@@ -3,7 +3,7 @@
     python -m bench real twins
 
 The graph has 200 nodes with 20 relationships from each, so listing all trails never ends. Every statement gets a new
-database, and its time is the median processor time of its first runs there. This command only prints its table;
+database, and its time is the median processor time of its first five runs there. This command only prints its table;
 ``make bench-manual ONLY=twins`` saves it.
 """
 
@@ -15,10 +15,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
 import memoradb
 from bench.against.runner import Run, Stores, Workload
+from bench.first_run import first_run_ms
 from bench.forms.run import built
 from bench.manual.pages import Table, markdown
 from bench.report import ROUNDS, rounded
@@ -128,8 +129,14 @@ CASES: Final = (
 )
 
 
-def measure(statement: str, setup: tuple[str, ...], earlier: str | None = None) -> tuple[float, list[str]] | None:
-    """Return the milliseconds and the rows of a statement, or None as soon as a run exceeds the limit."""
+class Measured(NamedTuple):
+    ms: float
+    rows: list[str]
+    first_run_ms: float
+
+
+def measure(statement: str, setup: tuple[str, ...], earlier: str | None = None) -> Measured | None:
+    """Measure a statement. Return None as soon as a run exceeds the limit."""
     times, rows = [], []
     with built((*GRAPH, *setup), {}) as database:
         try:
@@ -139,21 +146,22 @@ def measure(statement: str, setup: tuple[str, ...], earlier: str | None = None) 
                 started = time.process_time()
                 rows = database.execute(statement, timeout_ms=1_000 * LIMIT_SECONDS).rows
                 times.append(time.process_time() - started)
+            first = first_run_ms(partial(database.execute, statement, timeout_ms=1_000 * LIMIT_SECONDS), [database])
         except DeadlineExceeded:
             return None
-    return 1e3 * median(times), sorted(repr(tuple(row)) for row in rows)
+    return Measured(1e3 * median(times), sorted(repr(tuple(row)) for row in rows), first)
 
 
 def table() -> Table:
     """Measure all cases. Exit if a statement and its twin return different rows."""
-    rows: Table = [["Statement; its twin", "Statement, ms", "Twin, ms"]]
+    rows: Table = [["Statement; its twin", "Statement, ms", "Twin, ms", "Statement's first run, ms"]]
     for case in CASES:
         found = measure(case.statement, case.setup, case.earlier)
         expected = measure(case.twin, case.setup) if case.twin else None
-        if found and expected and found[1] != expected[1]:
+        if found and expected and found.rows != expected.rows:
             raise SystemExit(f"{case.name}: the statement and its twin return different rows.")
-        own, twin = (rounded(result[0]) if result else f"over {LIMIT_SECONDS} s" for result in (found, expected))
-        rows.append([case.name, own, twin if case.twin else "has none"])
+        own, twin = (rounded(result.ms) if result else f"over {LIMIT_SECONDS} s" for result in (found, expected))
+        rows.append([case.name, own, twin if case.twin else "has none", rounded(found.first_run_ms) if found else ""])
     return rows
 
 

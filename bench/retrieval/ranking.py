@@ -104,5 +104,9 @@ def workload(stores: Stores, scale: float) -> Workload:
 
 def table() -> Table:
     """Measure the spellings."""
+    rows: Table = [["", "CPU time, ms", "First run, ms"]]
     with Versions(__name__, "", ROUNDS, LIMIT_SECONDS, scale=1.0) as versions:
-        return [["", "CPU time, ms"], *([title, versions.measure(f"lsa: {title}")[CHECKOUT]] for title in SPELLINGS)]
+        for title in SPELLINGS:
+            name = f"lsa: {title}"
+            rows.append([title, versions.measure(name)[CHECKOUT], versions.first_runs(name)[CHECKOUT]])
+    return rows

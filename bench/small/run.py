@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import Final
 
 from bench.against.runner import WARM_UP_RUNS, Stores, Workload
-from bench.report import Row, alternate, publish
+from bench.first_run import first_run_ms
+from bench.report import ROUNDS, Row, alternate, publish
 
 from . import aged_history, sizes
 from .aged_slots import deleted_slots, ids_out_of_order
@@ -56,6 +57,20 @@ def cells(folder: Path, scale: float, conditions: Sequence[str]) -> Iterator[Row
             for condition in conditions:
                 easy, hard = TIMED_CONDITIONS[condition]
                 yield Row(cell_name(name, condition), times[repr(hard)], times[repr(easy)], "easy case", "ms")
+
+
+def first_runs(people: int = PEOPLE) -> dict[str, float]:
+    """Return the milliseconds of each statement on the plain graph, without a cached plan."""
+    medians = {}
+    with tempfile.TemporaryDirectory() as folder, Databases(Path(folder), people) as databases:
+        for name, statement in STATEMENTS.items():
+            _sample(databases, statement, Case())
+            times = []
+            for _ in range(ROUNDS):
+                with databases.prepared(statement, Case()) as run:
+                    times.append(first_run_ms(run, databases.opened, rounds=1))
+            medians[name] = statistics.median(times)
+    return medians
 
 
 def workload(stores: Stores, scale: float) -> Workload:

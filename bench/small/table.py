@@ -170,6 +170,11 @@ class Databases(ExitStack):
         self._built: dict[Graph, memoradb.Database] = {}
         self._runs = itertools.count()
 
+    @property
+    def opened(self) -> Collection[memoradb.Database]:
+        """The databases that have been built."""
+        return self._built.values()
+
     def _build(self, graph: Graph) -> None:
         database = self._built[graph] = open_unsynced(self._folder / str(len(self._built)))
         self.callback(lambda: self._built[graph].close())

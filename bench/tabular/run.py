@@ -20,9 +20,10 @@ from contextlib import contextmanager
 from functools import partial
 from itertools import product
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import memoradb
+from bench import first_run
 from bench.against.runner import Run, Stores, Workload
 from bench.manual.pages import Table, show
 from bench.parts import PEER_PACKAGES, require_peers
@@ -32,8 +33,16 @@ from . import equivalents, events
 from .equivalents import cpu_ms
 from .people import FORMATS, FRAMES, LINKS, PEOPLE, SEARCHES, SORTS, import_files, write_files
 
-Measurement: TypeAlias = tuple[str, dict[str, Callable[[], float]]]
-"""The title of a row, and for each system a function that runs once and returns the milliseconds."""
+
+class Measurement(NamedTuple):
+    """A row of the table."""
+
+    title: str
+    works: dict[str, Callable[[], float]]
+    """For each system, a function that runs once and returns the milliseconds."""
+    is_query: bool = True
+    """Whether those functions only run a statement, so that it has a first run."""
+
 
 PACKAGES: Final = (*PEER_PACKAGES, "pandas")
 _NEAR: Final = "MATCH (:P {id: 0})-[:NEAR]->(a)"
@@ -111,18 +120,18 @@ def _people(systems: dict[str, Any], data: Path, scale: float) -> Iterator[Measu
 
     write_files(data, round(PEOPLE * scale), round(LINKS * scale))
     for format, name in FORMATS.items():
-        yield f"load from {name}, and close", for_all(_load, data, format)
+        yield Measurement(f"load from {name}, and close", for_all(_load, data, format), is_query=False)
     for system in systems.values():
         system.open()
     for title, texts in (SEARCHES | SORTS).items():
         if len({tuple(map(tuple, system.fetch(*texts, "rows"))) for system in systems.values()}) > 1:
             raise SystemExit(f"The answers differ: {title}")
-        yield title, for_all(_fetch, texts, "rows")
+        yield Measurement(title, for_all(_fetch, texts, "rows"))
     title, texts = next(iter(SORTS.items()))
-    yield f"{title}, after opening", for_all(_after_opening, texts)
-    yield f"{title}, after changing one", for_all(_after_a_change, texts)
+    yield Measurement(f"{title}, after opening", for_all(_after_opening, texts), is_query=False)
+    yield Measurement(f"{title}, after changing one", for_all(_after_a_change, texts), is_query=False)
     for (title, texts), form in product(FRAMES.items(), ("pandas", "Arrow")):
-        yield f"{title}, to {form}", for_all(_fetch, texts, form)
+        yield Measurement(f"{title}, to {form}", for_all(_fetch, texts, form))
 
 
 def _events(systems: dict[str, Any], data: Path, scale: float) -> Iterator[Measurement]:
@@ -141,7 +150,7 @@ def _events(systems: dict[str, Any], data: Path, scale: float) -> Iterator[Measu
                 fetches[name] = partial(system.fetch, cypher, question.sql, "rows")
         if len({tuple(sorted(map(tuple, fetch()))) for fetch in fetches.values()}) > 1:
             raise SystemExit(f"The answers differ: {title}")
-        yield title, {name: partial(cpu_ms, fetch) for name, fetch in fetches.items()}
+        yield Measurement(title, {name: partial(cpu_ms, fetch) for name, fetch in fetches.items()})
 
 
 SECTIONS: Final = {"people": _people, "events": _events}
@@ -152,14 +161,16 @@ def table(scale: float = 1.0, rounds: int = ROUNDS, sections: Sequence[str] = tu
     """Measure the systems in turn. Exit if their answers differ."""
     from .systems import SYSTEMS  # it needs the peers
 
-    rows: Table = [["", *(f"{name}, ms" for name in SYSTEMS), "Ratio to DuckDB"]]
+    rows: Table = [["", *(f"{name}, ms" for name in SYSTEMS), first_run.TITLE, "Ratio to DuckDB"]]
     for section in sections:
         with tempfile.TemporaryDirectory() as folder:
             data = Path(folder)
             systems = {name: system(data) for name, system in SYSTEMS.items()}
-            for title, works in SECTIONS[section](systems, data, scale):
+            for title, works, is_query in SECTIONS[section](systems, data, scale):
                 times = alternate(works, rounds)
-                rows.append([title, *(times.get(name, "") for name in SYSTEMS), times["MemoraDB"] / times["DuckDB"]])
+                first = first_run.first_run_ms(works["MemoraDB"], [systems["MemoraDB"].db]) if is_query else ""
+                cells = [times.get(name, "") for name in SYSTEMS]
+                rows.append([title, *cells, first, times["MemoraDB"] / times["DuckDB"]])
             for system in systems.values():
                 system.close()
     return rows
