@@ -303,7 +303,7 @@ class Preparation(Struct):
             for name in unpinned:
                 values.pop(name, None)
             try:
-                compiled = self._compile(lifted.key, view, types, values, may_draft=may_draft)
+                compiled = self._compile(lifted.key, view, types, values, (), may_draft)
             except Cancelled, DeadlineExceeded:
                 raise
             except MemoraDBError as error:

@@ -9,6 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from memoradb.memql.bind import statement as binder
+from memoradb.memql.optimize.drafts import Draft
 from memoradb.memql.optimize.planner import RunState
 from memoradb.memql.preparation import Preparation
 from memoradb.memql.syntax import parser
@@ -46,11 +47,12 @@ class CompileOnce:
             # The entry holds the tree, so that its id stays unique.
             return once(lambda: (tree, bind(tree, text, catalog, types)), bind, self.graph, id(tree), repr(types))[1]
 
-        def compiled(preparation, text, view, types, parameters, disabled=()):
-            planner = (self.graph, self.statistics, tuple(disabled))
-            arguments = (preparation, text, view, types, parameters, disabled)
+        def compiled(preparation, text, view, types, parameters, disabled=(), may_draft=False):
+            planner = (self.graph, self.statistics, tuple(disabled), may_draft)
+            arguments = (preparation, text, view, types, parameters, disabled, may_draft)
             plan = once(lambda: compile(*arguments), compile, planner, text, repr((types, parameters)))
-            return replace(plan, runs=RunState(watched=plan.runs.watched))
+            runs = RunState(watched=plan.runs.watched, is_final=plan.runs.is_final)
+            return replace(plan, runs=runs, draft=plan.draft and Draft(plan.draft.price_ns))
 
         patch.setattr(parser, "parse", parsed)
         patch.setattr(binder, "plan_statement", bound)
