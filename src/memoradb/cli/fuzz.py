@@ -46,8 +46,8 @@ def _options(iterations: int | None, modes: bool = True, sizes: bool = True) -> 
             "--mode",
             "modes",
             multiple=True,
-            help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
-            "past, reopen, with, rename, spill, commit, writes, compiled, poison, tables.",
+            help="Run only this oracle; may be repeated: reference, batch, rules, drafts, kernels, index, partition, "
+            "print, past, reopen, with, rename, spill, commit, writes, compiled, poison, tables.",
         ),
         click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit, with shrinking."),
         click.option(
