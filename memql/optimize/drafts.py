@@ -18,7 +18,7 @@ from msgspec import Struct
 from memoradb.core.batch import Batch
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 
-from ..cost.constants import Costs
+from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.evaluation import evaluation_ns
 from ..exec.runtime.context import Context, batch_bytes
 from ..exec.runtime.operator import Frame, Operator
@@ -33,7 +33,7 @@ from .draft_budget import DraftStopped, WorkBudget
 SWITCH: Final = "draft_plan"
 
 NODES_MIN: Final = 8
-"""The fewest nodes of a pattern that gets a draft. From here on, full planning adds at least the price."""
+"""The fewest nodes of a pattern that gets a draft. From here on, full planning adds about the price or more."""
 
 PRICE_OPERATORS: Final = 1_700
 """The price for each such pattern, in starts of an operator: 5 ms.
@@ -92,12 +92,12 @@ def price_ns(logical: LogicalPlan, rewritten: nodes.LogicalNode, costs: Costs) -
         if isinstance(node, nodes.Match) and len(node.graph.nodes) >= NODES_MIN:
             wide_patterns += 1
         clauses += children(node)
-    if not wide_patterns or not all(_has_fixed_row_cost(node, costs) for node in clauses):
+    if not wide_patterns or not all(_has_fixed_row_cost(node) for node in clauses):
         return 0.0
     return wide_patterns * PRICE_OPERATORS * costs.operator_ns
 
 
-def _has_fixed_row_cost(node: nodes.LogicalNode, costs: Costs) -> bool:
+def _has_fixed_row_cost(node: nodes.LogicalNode) -> bool:
     """Return whether rows and degrees tell the work of a node.
 
     They do not for a repeated relationship, a subquery, a search in a text, or a function. A function could also have
@@ -106,7 +106,8 @@ def _has_fixed_row_cost(node: nodes.LogicalNode, costs: Costs) -> bool:
     if isinstance(node, nodes.Match):
         if any(hop.length is not None or hop.shortest is not None for hop in node.graph.relationships):
             return False
-    return all(evaluation_ns(expr, costs) < costs.text_ns for expr in expressions_of(node))
+    # By the default costs, so that no calibration can admit a function.
+    return all(evaluation_ns(expr) < DEFAULT_COSTS.text_ns for expr in expressions_of(node))
 
 
 def run(draft: Draft, root: Operator, costs: Costs, context: Context, long_values: Mapping[str, int]) -> list[Batch]:
