@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import memoradb
 from bench import report, saved
 from bench.__main__ import programs
 from bench.operations.cases import CASES, WITH_MODEL
@@ -119,3 +120,19 @@ def test_an_edit_by_hand_is_noticed_and_not_sealed_by_a_partial_run(publish, tmp
 
 def test_every_operation_of_the_memory_is_timed():
     assert sorted((*CASES, *WITH_MODEL)) == sorted(OPERATIONS.modules)
+
+
+def test_the_wide_patterns_ask_the_same_in_memql_and_in_sql(tmp_path) -> None:
+    duckdb = pytest.importorskip("duckdb")
+    from bench.patterns import shop
+    from bench.public.files import import_files, save
+
+    tables = shop.tables(0.002)
+    save(tables, tmp_path / "files")
+    with memoradb.open(None) as database, duckdb.connect(config={"threads": 1}) as peer:
+        import_files(database, tmp_path / "files")
+        for name, *_, rows in (*tables.nodes.items(), *tables.edges):
+            peer.from_arrow(rows).create(name)
+        for name, pattern in list(shop.patterns().items())[::13]:
+            found = sorted(map(tuple, database.execute(pattern.cypher).rows))
+            assert found == sorted(peer.execute(pattern.sql).fetchall()), name
