@@ -17,7 +17,8 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from ..exec.ranges.range_join import Bound, Nearest, RangeJoin
+from ..exec.ranges.bounds import Bound
+from ..exec.ranges.range_join import Nearest, RangeJoin
 from ..exec.rows.filter import Filter
 from ..exec.rows.project import Project
 from ..exec.runtime.operator import Estimate, Operator
@@ -153,14 +154,16 @@ def _is_condition(term: e.Expr, join: RangeJoin) -> bool:
     if not isinstance(term, e.Call) or term.function not in e.MIRRORED:
         return False
     conditions = {(mine, "=", its) for mine, its in join.values}
-    conditions |= {(bound.value, bound.operator, bound.limit) for bound in join.bounds}
+    conditions |= {(bound.value, bound.operator, bound.limit) for bound in join.bounds if bound.is_plain}
     one, other = term.arguments
     return (one, term.function, other) in conditions or (other, e.MIRRORED[term.function], one) in conditions
 
 
 def _leads(bound: Bound, wanted: _Wanted) -> bool:
     """Return whether the wanted order starts at this bound."""
-    return wanted.key is None or (bound.value == wanted.key and ("<" in bound.operator) == wanted.descending)
+    if wanted.key is None:
+        return True
+    return bound.is_plain and bound.value == wanted.key and ("<" in bound.operator) == wanted.descending
 
 
 def _may_lead(join: RangeJoin, wanted: _Wanted) -> bool:
@@ -176,6 +179,7 @@ def _swapped(join: RangeJoin, catalog: PlanningCatalog) -> RangeJoin | None:
         return None
     if isinstance(join.left, Filter) and e.free_variables(join.left.predicate) - {scan.variable}:
         return None  # the right side gets no arguments
+    bounds = tuple(mirrored for bound in join.bounds if (mirrored := bound.mirrored()) is not None)
     return RangeJoin(
         left=join.right,
         right=join.left,
@@ -185,7 +189,7 @@ def _swapped(join: RangeJoin, catalog: PlanningCatalog) -> RangeJoin | None:
         kept=not writes(catalog.root),  # the scan may be another MATCH, which the writes change
         scans_max=join.scans_max,
         may_spill=join.may_spill,
-        bounds=tuple(Bound(bound.limit, e.MIRRORED[bound.operator], bound.value) for bound in join.bounds),
+        bounds=bounds,
         estimate=join.estimate,
     )
 
@@ -194,6 +198,8 @@ def _index_order(join: RangeJoin, bound: Bound, catalog: PlanningCatalog) -> Ind
     """Return the order that leads away from ``bound``, if the join searches an index on just that value."""
     seek = join.seek
     if seek is None or not isinstance(seek.search, Lookup) or not isinstance(bound.value, e.Property):
+        return None
+    if not bound.is_plain:
         return None
     if bound.value.subject != e.Variable(seek.variable) or seek.search.keys != (bound.value.key,):
         return None

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
         value_joins,
     )
     from .eager_aggregation import step as eager_aggregation
+    from .patterns import bounds as join_bounds
     from .sets import planning as set_planning
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
@@ -60,6 +61,7 @@ else:
     eager_aggregation = LazyModule("memoradb.memql.optimize.eager_aggregation.step")
     group_keys = LazyModule("memoradb.memql.optimize.group_keys")
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
+    join_bounds = LazyModule("memoradb.memql.optimize.patterns.bounds")
     list_lengths = LazyModule("memoradb.memql.optimize.list_lengths")
     merging = LazyModule("memoradb.memql.optimize.merging")
     nearest_rows = LazyModule("memoradb.memql.optimize.nearest_rows")

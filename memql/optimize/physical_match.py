@@ -299,6 +299,8 @@ class _Match:
                     solved |= {leg.relationship.variable for leg in step.legs}
                 case Join() as step:
                     self._catalog.use("range_join" if step.bounds else "hash_join")
+                    if not all(bound.is_plain for bound in step.bounds):
+                        self._catalog.use("derived_bounds")
                     if step.from_anchor:
                         self._catalog.use("join_from_anchor")
                     operator = self._join(step, operator, solved, live)

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from msgspec.structs import replace
+
 from memoradb.core.cancellation import check_cancelled
 
+from ..exec.ranges.bounds import Bound
 from ..exec.rows.unwind import Unwind
 from ..exec.rows.value_join import ValueJoin
 from ..exec.runtime.operator import Estimate, Operator
@@ -15,7 +18,7 @@ from ..exec.subqueries.apply import Apply
 from ..exec.subqueries.uncorrelated import Once
 from ..plan import nodes
 from ..plan.expr import Call, Expr, conjuncts, free_variables, subqueries_in
-from ..plan.failure import cannot_fail
+from ..plan.failure import cannot_fail, failing_parts
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.properties import (
     Effects,
@@ -29,7 +32,7 @@ from ..plan.properties import (
 )
 from ..plan.transform import children
 from .catalog import PlanningCatalog
-from .on_demand import range_join
+from .on_demand import join_bounds, range_join
 from .patterns import ranges
 
 
@@ -68,22 +71,28 @@ def joined_by_value(
     if constants and not _constant_columns(selection.input).issuperset(constants):
         return source
     values: list[tuple[Expr, Expr]] = []
-    bounds: list[range_join.Bound] = []
+    bounds: list[Bound] = []
     may_sort = (
         catalog.enabled("range_join") and source.estimate is not None and source.estimate.rows >= ranges.PAIRS_MIN
     )
+    may_derive = catalog.enabled("derived_bounds")
+    failing: list[Expr] = []  # the operands of the differences so far that can fail
     for term in conjuncts(selection.predicate):
-        if (sides := join_sides(term, frozenset(made))) is not None:
+        if not failing and (sides := join_sides(term, frozenset(made))) is not None:
             values.append((physical_expression(sides[0]), physical_expression(sides[1])))
-        elif may_sort and (bound := ranges.bound_of(term, frozenset(made))) is not None:
-            bounds.append(
-                range_join.Bound(physical_expression(bound.value), bound.operator, physical_expression(bound.limit))
-            )
+        elif may_sort and (found := join_bounds.bounds_of(term, frozenset(made), may_derive, failing)):
+            for bound in found:
+                value, limit = physical_expression(bound.value), physical_expression(bound.limit)
+                bounds.append(replace(bound, value=value, limit=limit))
+            if found[0].shift is not None:
+                failing += failing_parts(term)
         elif not cannot_fail(term):
             break  # later comparisons would hide its errors
     # Neither join spills: the left side may write, and its constants would be spilled again with each batch.
     if bounds:
         catalog.use("range_join")
+        if not all(bound.is_plain for bound in bounds):
+            catalog.use("derived_bounds")
         return range_join.RangeJoin(
             left,
             right,

@@ -18,6 +18,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
     "range_join": "Join on inequalities by sorting one side, instead of comparing all pairs.",
+    "derived_bounds": "In a range join, also find the candidates of an open end, a difference or its `abs`.",
     "nearest_join": "In a range join, find only the matches next to a bound that a Top, `min`, `max` or EXISTS needs.",
     "join_from_anchor": "Match a cycle in both directions from a node that a key finds, and join the halves.",
     "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup or join per arm.",

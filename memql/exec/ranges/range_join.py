@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from functools import reduce
 from operator import and_
+from typing import Final
 
 import numpy as np
 from msgspec import Struct
@@ -22,7 +23,7 @@ from memoradb.core.weights import multiplied
 
 from ...kernels.compile import Evaluator, compile_expression, compile_predicate
 from ...kernels.grouping import group_rows
-from ...plan.expr import Call, Expr, Variable
+from ...plan.expr import TRUE, Expr, Variable
 from ...plan.printer import show, show_variable
 from ..rows.hash_join import KEY_PREFIX, Half, without_null_keys
 from ..rows.value_join import FAILURES, FEW_ROWS, START_ROWS, Key, Progress, ValueJoin
@@ -36,15 +37,11 @@ from ..scans.index_lookup import Search
 from ..scans.index_order import IndexOrder
 from ..scans.index_scan import keep_labelled
 from ..scans.key_bounds import compared
-from .range_table import BYTES_PER_ROW, Pairs, RangeTable, Runs, all_pairs
+from .bounds import Bound
+from .range_table import BYTES_PER_ROW, Limits, Pairs, RangeTable, Runs, all_pairs
 
-
-class Bound(Struct, frozen=True):
-    """The condition ``value operator limit``, where ``value`` reads the right side and ``limit`` the left."""
-
-    value: Expr
-    operator: str
-    limit: Expr
+_AMOUNT: Final = " amount"
+"""Follows the name of a limit's column in that of its shift."""
 
 
 class Seek(Struct, frozen=True):
@@ -89,16 +86,21 @@ class RangeJoin(ValueJoin):
     seek: Seek | None = None
     sought: Operator | None = None
     nearest: Nearest | None = None
-    _bounds: tuple[list[Evaluator], list[Evaluator]] = ([], [])
+    _bounds: tuple[dict[str, Evaluator], dict[str, Evaluator]] = ({}, {})
+    """The columns that the bounds add to the left and to the right side."""
     _operands: tuple[Evaluator, ...] = ()
     _passing: Callable[[Batch, Context], IntArray] | None = None
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        self._bounds = (
-            [compile_expression(bound.limit) for bound in self.bounds],
-            [compile_expression(bound.value) for bound in self.bounds],
-        )
+        left: dict[str, Evaluator] = {}
+        right: dict[str, Evaluator] = {}
+        for name, bound in zip(self._bound_names, self.bounds, strict=True):
+            left[name] = compile_expression(bound.limit)
+            right[name] = compile_expression(bound.value)
+            if bound.shift is not None:
+                left[name + _AMOUNT] = compile_expression(bound.shift.amount)
+        self._bounds = (left, right)
         if self.seek is not None:
             self._operands = tuple(map(compile_expression, self.seek.operands))
         if self.nearest is not None:
@@ -122,16 +124,18 @@ class RangeJoin(ValueJoin):
     def _keys(self) -> list[Key]:
         keys = super()._keys()
         for name, bound in zip(self._bound_names, self.bounds, strict=True):
-            keys.append(Key(name, bound.limit, Call(bound.operator, (bound.value, Variable(name)))))
+            keys.append(Key(name, bound.limit, bound.test(Variable(name))))
+            if bound.shift is not None:
+                keys.append(Key(name + _AMOUNT, bound.shift.amount, TRUE))
         return keys
 
     def _hashed(self, batches: Iterator[Batch], side: int, context: Context) -> Iterator[Batch]:
         """Also add a column for this side of each bound."""
-        names = self._bound_names
+        names = [name for name, bound in zip(self._bound_names, self.bounds, strict=True) if bound.open_side is None]
 
         def with_bounds(batch: Batch) -> Batch:
-            columns = [context.typed(evaluate(batch, context)) for evaluate in self._bounds[side]]
-            return batch.with_columns(dict(zip(names, columns, strict=True)))
+            evaluators = self._bounds[side].items()
+            return batch.with_columns({name: context.typed(evaluate(batch, context)) for name, evaluate in evaluators})
 
         for batch in super()._hashed(map(with_bounds, batches), side, context):
             batch = without_null_keys(batch, names)
@@ -153,8 +157,8 @@ class RangeJoin(ValueJoin):
         by_value: dict[Expr, Column] = {}
         for name, bound in zip(self._bound_names, self.bounds, strict=True):
             by_value.setdefault(bound.value, rows.columns[name])
-        operators = [bound.operator for bound in self.bounds]
-        ranges = RangeTable(operators, [by_value[bound.value] for bound in self.bounds], self._hashes(rows), context)
+        columns = [by_value[bound.value] for bound in self.bounds]
+        ranges = RangeTable(self.bounds, columns, self._hashes(rows), context)
         may_skip_rows = self.keys_only or self.nearest is not None
         is_pure = may_skip_rows and not self._has_collisions(rows, ranges, context)
         return _RangeHalf(rows, ranges=ranges, has_pure_groups=is_pure)
@@ -177,7 +181,8 @@ class RangeJoin(ValueJoin):
         if not isinstance(half, _RangeHalf):
             yield from super()._probed(batch, half, demand, context)
             return
-        runs = half.ranges.runs([batch.columns[name] for name in self._bound_names], self._hashes(batch), context)
+        limits = [Limits(batch.columns[name], batch.columns.get(name + _AMOUNT)) for name in self._bound_names]
+        runs = half.ranges.runs(limits, self._hashes(batch), context)
         are_alike = runs.is_exact and half.has_pure_groups  # if one row of a run matches, all do
         if are_alike and self.keys_only and half.rows.weight is None:
             yield from self._counted_runs(batch, half, runs)
@@ -280,7 +285,7 @@ class RangeJoin(ValueJoin):
         on_key = [
             compared(bound.operator, limit)
             for bound, limit in zip(self.bounds, limits, strict=True)
-            if bound.value == self.bounds[0].value
+            if bound.is_plain and bound.value == self.bounds[0].value
         ]
         missing = _wanted(nearest, context)
         for page in nearest.order.pages(context.view, reduce(and_, on_key), missing, context.rows_max):
@@ -302,11 +307,15 @@ class RangeJoin(ValueJoin):
 
     @property
     def switches(self) -> tuple[str, ...]:
-        return ("range_join",) if self.nearest is None else ("range_join", "nearest_join")
+        switches = ["range_join"]
+        if not all(bound.is_plain for bound in self.bounds):
+            switches.append("derived_bounds")
+        if self.nearest is not None:
+            switches.append("nearest_join")
+        return tuple(switches)
 
     def _conditions(self) -> list[str]:
-        bounds = [show(Call(bound.operator, (bound.value, bound.limit))) for bound in self.bounds]
-        return super()._conditions() + bounds
+        return super()._conditions() + [bound.describe() for bound in self.bounds]
 
     def describe(self) -> str:
         text = super().describe()

@@ -22,7 +22,8 @@ from memoradb.core.columns import Column, IntArray
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
-from .sorted_values import CodeRanges, SortedValues
+from .bounds import Bound
+from .sorted_values import CodeRanges, SortedValues, as_floats
 
 BLOCK_BITS: Final = 3
 """A block has 2 ** BLOCK_BITS blocks or rows of the next level."""
@@ -48,6 +49,13 @@ class Runs(Struct, frozen=True):
     """Whether all rows of a run satisfy all inequalities."""
 
 
+class Limits(Struct, frozen=True):
+    """The limit of one bound for each probe row, and the amount of its shift if it has one."""
+
+    values: Column
+    amounts: Column | None = None
+
+
 class _Ascending:
     """Sorted integers below ``room``. If that is small, a lookup in a table replaces each binary search."""
 
@@ -60,34 +68,83 @@ class _Ascending:
         return self.numbers.searchsorted(limits) if self._places is None else self._places.take(limits)
 
 
-class _Inequality:
-    """Ranks the values of the build side for one comparison ``value operator bound``."""
+class _Values:
+    """The values of the build side that a bound compares. Only bounds with an open side leave nulls among them."""
 
-    def __init__(self, operator: str, values: SortedValues) -> None:
-        self.operator = operator
+    def __init__(self, column: Column) -> None:
+        self.size = len(column)
+        self.present = _present(column)
+        if self.present is not None:
+            column = column.take(self.present)
+        self.sorted = SortedValues(column) if len(column) else None
+        self.count = 0 if self.sorted is None else self.sorted.count
+
+    @property
+    def has_nulls(self) -> bool:
+        return self.present is not None
+
+
+class _Inequality:
+    """Ranks the values of the build side for one bound. Null ranks first if it satisfies the bound, and else last."""
+
+    def __init__(self, bound: Bound, values: _Values) -> None:
+        self.bound = bound
+        self.is_upper = "<" in bound.operator
         self.values = values
-        self.room = values.count
+        self.room = values.count + values.has_nulls
+        self._has_null_first = values.has_nulls and bound.open_side == "value"
 
     def ranks(self) -> IntArray:
         """Return the rank of each row."""
-        return self.values.codes if "<" in self.operator else self.room - 1 - self.values.codes
+        values = self.values
+        if values.sorted is None:
+            return np.zeros(values.size, np.int64)
+        ranks = values.sorted.codes if self.is_upper else values.count - 1 - values.sorted.codes
+        if values.present is None:
+            return ranks
+        with_nulls = np.full(values.size, 0 if self._has_null_first else values.count)
+        with_nulls[values.present] = ranks + self._has_null_first
+        return with_nulls
 
-    def satisfying(self, bounds: Column, context: Context) -> CodeRanges:
-        """Return the ranks that may satisfy each bound."""
-        codes = self.values.satisfying(self.operator, bounds, context)
-        if "<" in self.operator:
+    def satisfying(self, limits: Limits, context: Context) -> CodeRanges:
+        """Return the ranks that may satisfy each limit."""
+        if self.bound.open_side is None:
+            return self._compared(limits, context)
+        rows = len(limits.values)
+        high = np.full(rows, self.room if self.bound.open_side == "limit" else int(self._has_null_first))
+        present = _present(limits.values)
+        if present is None:
+            present = np.arange(rows)
+        if len(present):
+            found = self._compared(Limits(limits.values.take(present)), context)
+            high[present] = np.where(found.low < found.high, found.high, 0) + self._has_null_first
+        return CodeRanges(np.zeros(rows, np.int64), high, is_exact=False)
+
+    def _compared(self, limits: Limits, context: Context) -> CodeRanges:
+        """Implement ``satisfying`` for limits that are not null, as if no value were null either."""
+        values = self.values.sorted
+        shift = self.bound.shift
+        if values is None:
+            zeros = np.zeros(len(limits.values), np.int64)
+            return CodeRanges(zeros, zeros, is_exact=False)
+        if shift is None:
+            codes = values.satisfying(self.bound.operator, limits.values, context)
+        else:
+            assert limits.amounts is not None
+            codes = values.near(self.bound.operator, limits.values, shift.sign * as_floats(limits.amounts), shift.unit)
+        if self.is_upper:
             return codes
-        return CodeRanges(self.room - codes.high, self.room - codes.low, codes.is_exact)
+        return CodeRanges(values.count - codes.high, values.count - codes.low, codes.is_exact)
 
 
 class RangeTable:
-    """Finds the rows whose ``columns`` satisfy ``operators`` with the bounds of a probe row, and whose hash is equal.
+    """Finds the rows whose ``columns`` satisfy ``bounds`` with the limits of a probe row, and whose hash is equal.
 
-    Inequalities on the same value pass the same column object.
+    Bounds on the same value pass the same column object.
     """
 
     def __init__(
-        self, operators: Sequence[str], columns: Sequence[Column], hashes: IntArray | None, context: Context
+        self, bounds: Sequence[Bound], columns: Sequence[Column], hashes: IntArray | None, context: Context
     ) -> None:
         self.size = len(columns[0])
         self._hashes = None
@@ -96,13 +153,13 @@ class RangeTable:
             self._hashes, groups = np.unique(hashes, return_inverse=True)
         self.group_count = 1 if self._hashes is None else len(self._hashes)
 
-        values: dict[int, SortedValues] = {}
+        values: dict[int, _Values] = {}
         inequalities: list[_Inequality] = []
-        for operator, column in zip(operators, columns, strict=True):
+        for bound, column in zip(bounds, columns, strict=True):
             context.check()
             if id(column) not in values:
-                values[id(column)] = SortedValues(column)
-            inequalities.append(_Inequality(operator, values[id(column)]))
+                values[id(column)] = _Values(column)
+            inequalities.append(_Inequality(bound, values[id(column)]))
         self._first, *self._others = inequalities
 
         # Among equal values the earliest row comes last, so that it is the nearest, as in a stable sort.
@@ -125,11 +182,12 @@ class RangeTable:
 
     def _is_opposite_end(self, other: _Inequality) -> bool:
         """Return whether an inequality limits the first value from the other side, so that the run enforces it."""
-        return other.values is self._first.values and other.operator[0] != self._first.operator[0]
+        first = self._first
+        return other.values is first.values and other.is_upper != first.is_upper and not first.values.has_nulls
 
-    def runs(self, bounds: Sequence[Column], hashes: IntArray | None, context: Context) -> Runs:
-        """Find the run of each probe row, given a column of bounds for each inequality."""
-        groups = np.zeros(len(bounds[0]), np.int64)
+    def runs(self, bounds: Sequence[Limits], hashes: IntArray | None, context: Context) -> Runs:
+        """Find the run of each probe row, given the limits for each inequality."""
+        groups = np.zeros(len(bounds[0].values), np.int64)
         first = self._first.satisfying(bounds[0], context)
         high = first.high
         if self._hashes is not None and hashes is not None:
@@ -229,6 +287,12 @@ class _Parts(Struct, frozen=True):
 def all_pairs(probes: IntArray, start: int, stop: int) -> Pairs:
     """Pair each probe row with the rows of the build side from ``start`` up to ``stop``."""
     return probes.repeat(stop - start), np.tile(np.arange(start, stop), len(probes))
+
+
+def _present(column: Column) -> IntArray | None:
+    """Return the positions that are not null, or None if those are all."""
+    nulls = column.nulls()
+    return None if nulls is None or not nulls.any() else np.flatnonzero(~nulls)
 
 
 def _block_minima(ranks: IntArray) -> list[IntArray]:

@@ -16,7 +16,8 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import run_starts, stably_sorted
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.calendar import DAY_SECONDS
+from memoradb.core.columns import Column, FloatArray, IntArray, Kind, TypedColumn, lift
 from memoradb.core.footprint import weighed
 from memoradb.core.semantics import order_key
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
@@ -26,9 +27,25 @@ from ...kernels.grouping import ranks
 from ...plan.expr import Call, Variable
 from ..runtime.context import Context
 from ..scans.key_bounds import compared
+from .bounds import TimeUnit
 
 _LESS: Final = compile_predicate(Call("<", (Variable("value"), Variable("bound"))))
 _LESS_OR_EQUAL: Final = compile_predicate(Call("<=", (Variable("value"), Variable("bound"))))
+
+_SECONDS_PER_KEY: Final[dict[TemporalKind | str, int]] = {
+    TemporalKind.DATE: DAY_SECONDS,
+    TemporalKind.LOCAL_DATETIME: 1,
+    TemporalKind.DATETIME: 1,
+}
+
+_SAFE_NUMBERS: Final = 0.999 * 2**63
+"""The difference of two numbers cannot overflow if their magnitudes add up to less, even when rounded to keys."""
+
+_SAFE_SECONDS: Final = 1e15
+"""The same for times, whose difference may be counted in milliseconds."""
+
+_ROUNDING: Final = 2.0**-48
+"""More than the relative error of the few float operations that a difference and its shifted limit take."""
 
 
 class _Keys(Struct, frozen=True):
@@ -77,6 +94,48 @@ class SortedValues:
             return CodeRanges(zeros, cuts, is_exact=True)
         return CodeRanges(cuts, ends, is_exact=True)
 
+    def near(self, operator: str, bounds: Column, amounts: FloatArray, unit: TimeUnit | None) -> CodeRanges:
+        """Enclose for each of ``bounds`` the values for which ``value - bound operator amount`` is true or may fail."""
+        low = np.zeros(len(bounds), np.int64)
+        high = np.full(len(bounds), self.count)
+        keys = _keys_of(bounds)
+        if keys is None or self._keys is None or keys.type != self._keys.type:
+            return CodeRanges(low, high, is_exact=False)
+        if unit is None and keys.type == "number":
+            safe_sum = _SAFE_NUMBERS
+            keys_per_unit = 1.0
+            slack = 0.0
+        elif unit is not None and keys.type in _SECONDS_PER_KEY:
+            key_seconds = _SECONDS_PER_KEY[keys.type]
+            safe_sum = _SAFE_SECONDS / key_seconds
+            keys_per_unit = unit.seconds / key_seconds
+            # The difference drops a part of a unit, and the keys drop a part of a second.
+            slack = (unit.seconds + unit.slack_seconds + 1) / key_seconds
+        else:
+            return CodeRanges(low, high, is_exact=False)
+
+        magnitudes = np.abs(keys.array.astype(np.float64))
+        is_upper = "<" in operator
+        with np.errstate(invalid="ignore", over="ignore"):
+            shifts = amounts * keys_per_unit
+            margin = slack + _ROUNDING * (magnitudes + np.abs(shifts))
+            limits = keys.array + shifts + (margin if is_upper else -margin)
+            is_known = np.isfinite(limits) & (magnitudes + self._largest_magnitude < safe_sum)
+        cuts = self._float_keys.searchsorted(limits, "right" if is_upper else "left")
+        if is_upper:
+            return CodeRanges(low, np.where(is_known, cuts, high), is_exact=False)
+        return CodeRanges(np.where(is_known, cuts, low), high, is_exact=False)
+
+    @cached_property
+    def _float_keys(self) -> FloatArray:
+        assert self._keys is not None
+        return self._keys.array.astype(np.float64, copy=False)
+
+    @cached_property
+    def _largest_magnitude(self) -> float:
+        """The largest magnitude of a key, without infinities and NaN, with which no difference fails."""
+        return float(np.abs(self._float_keys).max(initial=0.0, where=np.isfinite(self._float_keys)))
+
     def _cuts(self, keys: _Keys, bounds: Column, includes_equal: bool, context: Context) -> IntArray:
         """Count the values below each bound, by its key and then by bisection among the values with that key."""
         assert self._keys is not None
@@ -105,6 +164,13 @@ class SortedValues:
     @cached_property
     def _order_keys(self) -> list[tuple[Any, ...]]:
         return list(map(order_key, weighed(self._values.values())))
+
+
+def as_floats(column: Column) -> FloatArray:
+    """Return the numbers of a column, with NaN for null and for any other value."""
+    if isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT) and column.mask is None:
+        return column.data.astype(np.float64)
+    return np.array([value if type(value) in (int, float) else np.nan for value in column.values()], np.float64)
 
 
 def _keys_of(column: Column) -> _Keys | None:

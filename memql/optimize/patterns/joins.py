@@ -11,8 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
-from ...cost.selectivity import RANGE_OPERATORS
-from ...plan.expr import Call, Expr, Variable, free_variables
+from ...plan.expr import Call, Expr, Or, Variable, free_variables
 from ...plan.failure import cannot_fail, failing_parts
 from ...plan.pattern import PatternRelationship
 from ...rewrite.substitution import is_cheap
@@ -37,8 +36,6 @@ SOUGHT_ROWS_MAX: Final = 32
 HASH_CACHED_ROWS: Final = 65_536
 """The number of hash table rows that fit into the processor cache."""
 
-_JOINING: Final = RANGE_OPERATORS | {"=", "IN"}
-
 
 class Joins:
     """Generates and costs the joins between partial plans for one pattern graph.
@@ -61,23 +58,26 @@ class Joins:
         """Each equality or IN in both directions: its number, the bitset that each side reads, and the sides."""
         self._ranges = Ranges(pattern, estimates, needs_all_rows)
         paired = 0  # the variables of earlier operands that only a pair of rows can make fail, which a join would hide
+        failing: tuple[Expr, ...] = ()  # those operands
         for number, predicate in enumerate(pattern.graph.predicates):
+            if pattern.reads[number].bit_count() < 2:
+                continue
             match predicate:
                 case Call("IN", (_, Variable())):
                     pass  # usually one long list for all rows, which the IN kernel hashes
-                case Call(operator, (one, other)) if operator in _JOINING and pattern.reads[number].bit_count() > 1:
+                case Call("=" | "IN", (one, other)) if pattern.catalog.enabled("hash_join"):
                     mine, its = (pattern.mask_of(free_variables(side)) for side in (one, other))
                     hides = mine & paired and its & paired
                     if mine and its and not mine & its and not hides:
-                        if operator in RANGE_OPERATORS:
-                            self._ranges.add(number, predicate)
-                        elif pattern.catalog.enabled("hash_join"):
-                            self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
+                        self._sides += [(number, mine, its, (one, other)), (number, its, mine, (other, one))]
+                case Call("<" | "<=" | ">" | ">=") | Or((_, _)):
+                    self._ranges.add(number, predicate, failing, paired)
                 case _:
                     pass
-            for part in failing_parts(predicate) if pattern.reads[number].bit_count() > 1 else ():
+            for part in failing_parts(predicate):
                 if (reads := pattern.mask_of(free_variables(part))).bit_count() > 1:
                     paired |= reads
+                    failing += (part,)
         self._compared = {its for _, _, its, _ in self._sides}
         self._indexed = 0
         """The bitset of the predicates that an index can answer."""

@@ -7,10 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import Struct
 
-from ...cost.selectivity import RANGE_OPERATORS
-from ...plan.expr import MIRRORED, Call, Expr, free_variables
+from ...plan.expr import Expr
 from ...rewrite.substitution import is_cheap
-from ..on_demand import range_join, value_join
+from ..on_demand import join_bounds, value_join
 from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
@@ -18,7 +17,7 @@ from .partial_plan import State
 from .steps import BindNode, Join
 
 if TYPE_CHECKING:
-    from ...exec.ranges.range_join import Bound
+    from ...exec.ranges.bounds import Bound
 
 PAIRS_MIN: Final = 50_000
 """The fewest pairs for which a join on inequalities or on OR is planned. A filter tests that many in a millisecond."""
@@ -43,6 +42,16 @@ class PricedJoin(Struct, frozen=True):
     predicates: int
 
 
+class _Condition(Struct, frozen=True):
+    """A predicate that may give bounds."""
+
+    predicate: Expr
+    failing: tuple[Expr, ...]
+    """The operands of earlier predicates that only a pair of rows can make fail."""
+    paired: int
+    """The bitset of their variables."""
+
+
 class Ranges:
     """The inequalities of one pattern that may join two of its parts."""
 
@@ -50,28 +59,30 @@ class Ranges:
         self._pattern = pattern
         self._estimates = estimates
         self._needs_all_rows = needs_all_rows
-        self._inequalities: dict[int, Call] = {}
+        self._conditions: dict[int, _Condition] = {}
 
-    def add(self, number: int, inequality: Call) -> None:
-        """Record a predicate whose sides read different variables."""
+    def add(self, number: int, condition: Expr, failing: tuple[Expr, ...], paired: int) -> None:
+        """Record a predicate that may give bounds, with the fields of ``_Condition``."""
         if self._pattern.catalog.enabled("range_join"):
-            self._inequalities[number] = inequality
+            self._conditions[number] = _Condition(condition, failing, paired)
 
     def join(self, left: State, part: State, equal: dict[int, tuple[Expr, Expr]]) -> PricedJoin | None:
         """Price a join that builds on ``part``; return None if it cannot pay, or is no better than ``equal`` alone."""
-        bounds = self._bounds(left, part)
-        if not bounds:
+        numbered = self._bounds(left, part)
+        if not numbered:
             return None
+        numbers = list(dict.fromkeys(number for number, _ in numbered))
+        bounds = tuple(bound for _, bound in numbered)
         pattern = self._pattern
         costs = pattern.catalog.costs
-        predicates = sum(1 << number for number in chain(equal, bounds))
+        predicates = sum(1 << number for number in chain(equal, numbers))
         seek = self._seek(left, part)
         # Such a join would scan for a single row, where an index has its matches at once.
         ignores_index = seek is None and self._is_indexed(predicates)
         if ignores_index and not self._needs_all_rows:
             return None
         probes = max(left.rows, 1.0)
-        if not ignores_index and any(pattern.reads[number] & pattern.input for number in bounds):
+        if not ignores_index and any(pattern.reads[number] & pattern.input for number in numbers):
             probes = max(probes, INPUT_ROWS_GUESS)
 
         candidates = part.rows
@@ -80,7 +91,7 @@ class Ranges:
         if probes * candidates < PAIRS_MIN:
             return None
         matches = candidates
-        for number in bounds:
+        for number in numbers:
             matches *= self._estimates.share_kept(number, left)
 
         sort_ns = part.rows * len(bounds) * costs.range_build_ns
@@ -89,7 +100,7 @@ class Ranges:
         if equal and sort_ns + probes * search_ns >= probes * rejected_ns:
             return None
 
-        sides = [*equal.values(), *((bound.limit, bound.value) for bound in bounds.values())]
+        sides = [*equal.values(), *((bound.limit, bound.value) for bound in bounds)]
         hash_ns = len(equal) * costs.value_hash_ns
         read_ns = part.cost + part.rows * costs.call_ns * sum(not is_cheap(its) for _, its in sides)
         scan_ns = read_ns + (value_join.START_ROWS + part.rows) * costs.filter_row_ns
@@ -101,26 +112,29 @@ class Ranges:
             keys=(),
             values=tuple(equal.values()),
             scans_max=max(1.0, build_ns / scan_ns),
-            bounds=tuple(bounds.values()),
+            bounds=bounds,
             seek=seek,
         )
         return PricedJoin(step, left.rows * matches, max(left.rows, 1.0) * row_ns, predicates)
 
-    def _bounds(self, left: State, part: State) -> dict[int, Bound]:
-        """Return the open inequalities between both plans by predicate number, in the order that the table wants."""
+    def _bounds(self, left: State, part: State) -> list[tuple[int, Bound]]:
+        """Return the bounds between both plans with their predicate numbers, in the order that the table wants."""
         pattern = self._pattern
         applied = left.done | part.done | left.keyed | part.keyed
         own = part.bound & ~pattern.input
-        found: dict[int, Bound] = {}
-        for number, inequality in self._inequalities.items():
+        may_derive = pattern.catalog.enabled("derived_bounds")
+        found: list[tuple[int, Bound]] = []
+        for number, condition in self._conditions.items():
             if applied >> number & 1 or pattern.reads[number] & ~(own | left.bound):
                 continue
             right = frozenset(name for name in pattern.names[number] if pattern.mask_of((name,)) & own)
-            if (bound := bound_of(inequality, right)) is not None:
-                found[number] = bound
-        bounds = list(found.values())
-        numbers = sorted(found, key=lambda number: not _is_end_of_range(found[number], bounds))
-        return {number: found[number] for number in numbers[:BOUNDS_MAX]}
+            shared = pattern.reads[number] & condition.paired
+            failing = condition.failing if shared & own and shared & ~own else ()
+            for bound in join_bounds.bounds_of(condition.predicate, right, may_derive, failing):
+                found.append((number, bound))
+        bounds = [bound for _, bound in found]
+        found.sort(key=lambda item: not _is_end_of_range(item[1], bounds))
+        return found[:BOUNDS_MAX]
 
     def _seek(self, left: State, part: State) -> AccessPath | None:
         """Return the cheapest lookup by values of ``left`` for the node whose label scan starts ``part``."""
@@ -133,19 +147,6 @@ class Ranges:
 
     def _is_indexed(self, predicates: int) -> bool:
         return any(answers & predicates for answers in self._pattern.path_answers.values())
-
-
-def bound_of(predicate: Expr, right: frozenset[str]) -> Bound | None:
-    """Return an inequality as a bound, if one operand reads only the variables ``right`` and the other only others."""
-    if not isinstance(predicate, Call) or predicate.function not in RANGE_OPERATORS:
-        return None
-    one, other = predicate.arguments
-    for value, operator, limit in ((one, predicate.function, other), (other, MIRRORED[predicate.function], one)):
-        its = free_variables(value)
-        mine = free_variables(limit)
-        if its and mine and its <= right and mine.isdisjoint(right):
-            return range_join.Bound(value, operator, limit)
-    return None
 
 
 def _is_end_of_range(bound: Bound, bounds: list[Bound]) -> bool:

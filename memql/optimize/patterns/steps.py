@@ -20,7 +20,7 @@ from ...plan.tree import TreeNode
 from .access_path import AccessPath
 
 if TYPE_CHECKING:
-    from ...exec.ranges.range_join import Bound
+    from ...exec.ranges.bounds import Bound
 
 
 class BindNode(Struct, frozen=True):
@@ -206,7 +206,7 @@ def shown(step: Step) -> str:
             return "intersect " + ", ".join(map(_arrow, legs))
         case Join(_, keys, _, values):
             on = [*map(show_variable, keys), *(f"{show(mine)} = {show(its)}" for mine, its in values)]
-            on += [f"{show(bound.value)} {bound.operator} {show(bound.limit)}" for bound in step.bounds]
+            on += [bound.describe() for bound in step.bounds]
             return f"join on {', '.join(on)}" if on else "join each with each"
         case Project(relationship):
             return f"ends of {show_variable(relationship.variable)}"
