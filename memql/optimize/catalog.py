@@ -176,6 +176,7 @@ class PlanningCatalog:
         """Take over the facts and choices of a candidate plan that was selected."""
         self.facts |= trial.facts
         self.used |= trial.used
+        self.pinned |= trial.pinned
 
     def enabled(self, alternative: str) -> bool:
         """Return whether a physical alternative may be considered."""

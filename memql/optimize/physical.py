@@ -21,6 +21,7 @@ from ..cost.cardinality import group_rows, list_rows
 from ..cost.corrections import part_of_list
 from ..cost.inner import pattern_rows
 from ..cost.scope import EMPTY, Scope, scope_of
+from ..cost.selectivity import RANGE_OPERATORS
 from ..cost.written import with_writes
 from ..exec.rows import aggregate, eager, limit, project
 from ..exec.rows.filter import Filter
@@ -181,6 +182,8 @@ class PhysicalPlanner:
         self._subqueries: dict[str, Subquery] = {}
         self._finds_sets = finds_sets and self._read_only
         self._leaf = leaf
+        self._has_bounded_hop = False
+        """Whether a pattern so far has a relationship, and an inequality between variables."""
         self._sites: dict[int, sites.MatchUse] = {}
         """The sites that are being planned, by the ``id`` of their Match."""
 
@@ -247,6 +250,9 @@ class PhysicalPlanner:
             if (tests := row_names.name_tests(graph, available)) and self._catalog.enabled("plan_by_names"):
                 return self._match_by_names(node, tests, source, required, context)
         matched = self._pattern(node, graph, source, required, context)
+        self._has_bounded_hop |= bool(graph.relationships) and any(map(_is_inequality_of_variables, graph.predicates))
+        if self._has_range_join and not writes(node.input):
+            matched = nearest_rows.for_no_later(graph, matched, self._catalog)
         if self._may_subtract(node, context):
             plan = partial(self._plan_with, context=PlanContext(context.outer, subtracted=True))
             return subtracting.subtracted(graph, required, matched, self._catalog.scoped(context.outer), plan)
@@ -391,6 +397,14 @@ class PhysicalPlanner:
         """Whether one has been planned so far. Other statements need not import ``nearest_rows``."""
         return "range_join" in self._catalog.used
 
+    def _may_find_nearest(self, input: LogicalNode) -> bool:
+        """Return whether the plan of ``input`` may have a join or an expansion that ``nearest_rows`` can shorten."""
+        return (self._has_range_join or self._has_bounded_hop) and not writes(input)
+
+    def _consumer(self, context: PlanContext) -> nearest_rows.Consumer:
+        outer = context.outer_rows
+        return nearest_rows.Consumer(self._root, context.runs if outer is None else outer.runs * outer.count)
+
     def _selection(self, node: nodes.Selection, required: frozenset[str], context: PlanContext) -> Operator:
         predicate = node.predicate
         source = _unweighted_for((predicate,), self.plan(node.input, required | free_variables(predicate), context))
@@ -429,11 +443,13 @@ class PhysicalPlanner:
         evaluated = keys + [e for a in aggregates for e in a.arguments]
         source = _unweighted_for(evaluated, self.plan(node.input, _read(evaluated), context.blocking()))
         if aggregates and all(a.function in ("min", "max") for a in aggregates):
-            if self._has_range_join and not writes(node.input):
-                source = nearest_rows.for_extremes(keys, aggregates, source, self._catalog)
+            if self._may_find_nearest(node.input):
+                source = nearest_rows.for_extremes(keys, aggregates, source, self._consumer(context), self._catalog)
             if not keys:
                 plan = partial(self._plan_for_order, _read(evaluated))
                 source = index_ordering.for_extremes(node.input, aggregates, source, self._catalog, plan)
+        elif aggregates and all(a.function == "collect" for a in aggregates) and self._may_find_nearest(node.input):
+            source = nearest_rows.for_collected(keys, aggregates, source, self._consumer(context), self._catalog)
         groups = self._groups(keys, node.input, source, context) if keys else 1.0
         grouping_ns = _rows(source) * self._costs.group_row_ns
         if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
@@ -529,8 +545,8 @@ class PhysicalPlanner:
         skip = None if node.skip is None else self._expression(node.skip, context)
         count = self._expression(node.limit, context)
         plan = partial(self._plan_for_order, required | _read(keys))
-        if self._has_range_join and not writes(node.input):
-            source = nearest_rows.for_top(node, source, self._catalog)
+        if self._may_find_nearest(node.input):
+            source = nearest_rows.for_top(node, source, self._consumer(context), self._catalog)
         source = index_ordering.for_top(node, source, self._catalog, plan)
         source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
@@ -830,6 +846,10 @@ def _unweighted_for(expressions: Iterable[Expr], source: Operator) -> Operator:
     if not any(map(is_volatile, expressions)) or isinstance(source, ExpandWeights):
         return source
     return ExpandWeights(source, estimate=source.estimate)
+
+
+def _is_inequality_of_variables(term: Expr) -> bool:
+    return type(term) is Call and term.function in RANGE_OPERATORS and len(free_variables(term)) > 1
 
 
 def _rows(operator: Operator) -> float:

@@ -67,9 +67,13 @@ class Nearest(Struct, frozen=True):
     """Whether it also needs all others that have the last value."""
     order: IndexOrder | None = None
     """The order in which the index of the join's ``Seek`` has them, if it does."""
+    by_comparison: bool = False
+    """Whether "first" is decided by ``<``, which unlike ORDER BY cannot rank all lists or points."""
 
 
-class _RangeHalf(Half, kw_only=True):
+class RangeHalf(Half, kw_only=True):
+    """A build side with its range table."""
+
     ranges: RangeTable
     has_pure_groups: bool
     """Whether it is known that rows with equal hashes have equal keys."""
@@ -109,7 +113,7 @@ class RangeJoin(ValueJoin):
     def with_nearest(self, bounds: tuple[Bound, ...], nearest: Nearest) -> RangeJoin:
         """Return this join for a consumer of the ``nearest`` matches, with its bounds in another order."""
         fields = {name: getattr(self, name) for name in self.__struct_fields__ if not name.startswith("_")}
-        return RangeJoin(**fields | {"bounds": bounds, "nearest": nearest})
+        return type(self)(**fields | {"bounds": bounds, "nearest": nearest})
 
     @property
     def reads(self) -> Reads:
@@ -161,7 +165,7 @@ class RangeJoin(ValueJoin):
         ranges = RangeTable(self.bounds, columns, self._hashes(rows), context)
         may_skip_rows = self.keys_only or self.nearest is not None
         is_pure = may_skip_rows and not self._has_collisions(rows, ranges, context)
-        return _RangeHalf(rows, ranges=ranges, has_pure_groups=is_pure)
+        return RangeHalf(rows, ranges=ranges, has_pure_groups=is_pure)
 
     def _hashes(self, batch: Batch) -> IntArray | None:
         """Return one hash of the equality keys of each row, or None if there are no equalities."""
@@ -178,7 +182,7 @@ class RangeJoin(ValueJoin):
             yield from self._probed(batch, half, None, context)
 
     def _probed(self, batch: Batch, half: Half, demand: Demand | None, context: Context) -> Iterator[Batch]:
-        if not isinstance(half, _RangeHalf):
+        if not isinstance(half, RangeHalf):
             yield from super()._probed(batch, half, demand, context)
             return
         limits = [Limits(batch.columns[name], batch.columns.get(name + _AMOUNT)) for name in self._bound_names]
@@ -197,7 +201,7 @@ class RangeJoin(ValueJoin):
         for positions, rows in _in_batches(candidates, context):
             yield from self._kept_pairs(batch, half.rows, positions, rows, None)
 
-    def _counted_runs(self, batch: Batch, half: _RangeHalf, runs: Runs) -> Iterator[Batch]:
+    def _counted_runs(self, batch: Batch, half: RangeHalf, runs: Runs) -> Iterator[Batch]:
         """Yield one match of each probe row, with the number of its matches as a weight."""
         positions = np.flatnonzero(runs.starts < runs.stops)
         if len(positions):
@@ -205,9 +209,11 @@ class RangeJoin(ValueJoin):
             weight = multiplied(pairs.weight, (runs.stops - runs.starts).take(positions))
             yield Batch(pairs.columns, pairs.length, pairs.row, weight)
 
-    def _nearest_runs(self, batch: Batch, half: _RangeHalf, runs: Runs, are_alike: bool, context: Context) -> Runs:
+    def _nearest_runs(self, batch: Batch, half: RangeHalf, runs: Runs, are_alike: bool, context: Context) -> Runs:
         """Shorten each run to an end that has enough matches."""
         assert self.nearest is not None
+        if self.nearest.by_comparison and not runs.is_ordered:
+            return runs
         wanted = min(_wanted(self.nearest, context), half.ranges.size)
         if are_alike and not self.nearest.tests_more:
             starts = np.maximum(runs.stops - wanted, runs.starts)
@@ -217,7 +223,7 @@ class RangeJoin(ValueJoin):
             starts = np.where(starts < runs.stops, np.maximum(half.ranges.first_of_ties(starts), runs.starts), starts)
         return replace(runs, starts=starts)
 
-    def _tested_starts(self, batch: Batch, half: _RangeHalf, runs: Runs, wanted: int, context: Context) -> IntArray:
+    def _tested_starts(self, batch: Batch, half: RangeHalf, runs: Runs, wanted: int, context: Context) -> IntArray:
         """Find a start for each run from which it has ``wanted`` matches, by testing growing parts from its end."""
         size = wanted
         missing = np.full(batch.length, wanted)

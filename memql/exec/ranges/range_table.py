@@ -47,6 +47,8 @@ class Runs(Struct, frozen=True):
     """For each further inequality that the run does not enforce, the rank below which a candidate lies."""
     is_exact: bool
     """Whether all rows of a run satisfy all inequalities."""
+    is_ordered: bool
+    """Whether the comparison of any two rows of a run by the first inequality's value agrees with their order."""
 
 
 class Limits(Struct, frozen=True):
@@ -205,7 +207,7 @@ class RangeTable:
             is_exact &= ranks.is_exact and self._is_opposite_end(other)
             if not self._is_opposite_end(other):
                 limits.append(limit)
-        return Runs(np.minimum(starts, stops), stops, tuple(limits), is_exact)
+        return Runs(np.minimum(starts, stops), stops, tuple(limits), is_exact, is_ordered=first.is_exact)
 
     def rows_at(self, places: IntArray) -> IntArray:
         """Return the rows of the build side at some places of the table."""

@@ -20,7 +20,6 @@ from msgspec.structs import replace
 from memoradb.core.calendar import DAY_SECONDS
 from memoradb.core.temporal_parts import canonical_name
 
-from ...cost.selectivity import RANGE_OPERATORS
 from ...exec.ranges.bounds import Bound, Shift, TimeUnit
 from ...plan.expr import MIRRORED, Call, Expr, IsNull, Literal, Or, Property, free_variables, subqueries_in
 from ...plan.printer import show
@@ -83,16 +82,16 @@ def bounds_of(predicate: Expr, right: frozenset[str], may_derive: bool, failing:
 
 def _plain_bound(predicate: Expr, right: frozenset[str]) -> Bound | None:
     """Return an inequality as a bound, if one operand reads only the variables ``right`` and the other only others."""
-    for value, operator, limit in _both_ways(predicate):
-        if _are_sides(value, limit, right):
+    for value, operator, limit in both_ways(predicate):
+        if operator != "=" and _are_sides(value, limit, right):
             return Bound(value, operator, limit)
     return None
 
 
-def _both_ways(predicate: Expr) -> list[tuple[Expr, str, Expr]]:
-    """Return an inequality as it is written and with exchanged operands; nothing for any other predicate."""
+def both_ways(predicate: Expr) -> list[tuple[Expr, str, Expr]]:
+    """Return a comparison as it is written and with exchanged operands; nothing for any other predicate."""
     match predicate:
-        case Call(operator, (one, other)) if operator in RANGE_OPERATORS:
+        case Call(operator, (one, other)) if operator in MIRRORED:
             return [(one, operator, other), (other, MIRRORED[operator], one)]
         case _:
             return []
@@ -116,9 +115,9 @@ def _open_bounds(predicate: Expr, right: frozenset[str]) -> list[Bound]:
 
 
 def _shifted_bounds(predicate: Expr, right: frozenset[str]) -> list[Bound]:
-    for operand, operator, amount in _both_ways(predicate):
+    for operand, operator, amount in both_ways(predicate):
         difference = _difference(operand)
-        if difference is None or not free_variables(amount).isdisjoint(right):
+        if operator == "=" or difference is None or not free_variables(amount).isdisjoint(right):
             continue
         if _are_sides(difference.end, difference.start, right):
             value, limit, sign = difference.end, difference.start, 1
