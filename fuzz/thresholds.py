@@ -289,6 +289,11 @@ TINY = {
     "memql.kernels.ragged.SPARSE_SHARE": 1,
     "memql.optimize.drafts.NODES_MIN": 1,
     "memql.kernels.wide_keys.ITEMS_MAX": 12,
+    "memql.exec.paths.any_path.REPEATED_SHARE": 1_000,
+    "memql.exec.paths.any_path.STRIDE_WALKS_PER_END": 0,
+    "memql.exec.paths.any_path.SPARE_WALKS": 0,
+    "memql.exec.ranges.expansion_join.REUSE_MIN": 0,
+    "memql.exec.ranges.expansion_join.EXPANDED_MIN": 0,
 }
 """The tiny value of each threshold, by the module that defines it.
 

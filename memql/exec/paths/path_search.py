@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from functools import cache, partial
-from math import inf
 from typing import Final
 
 import numpy as np
@@ -31,7 +30,7 @@ from ...plan.printer import show_path
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import Predicate, with_nodes
-from . import deep
+from .any_path import AnyPath, Watch
 from .automaton import Automaton, Walks, depth_first
 from .bidirectional import Bidirectional, shared_work
 from .distances import Distances
@@ -47,9 +46,6 @@ DISTANCES_MAX: Final = 1 << 21
 
 SHARED_COST: Final = 2
 """A search that is guided by distances takes this many times as long for a relationship as a bidirectional one."""
-
-LISTED_PER_KEY: Final = 2
-"""Looking for any path to each end may extend this many walks for each key that measuring the distances handled."""
 
 COUNT_MAX: Final = 1 << 40
 """A selector's count is clipped to this, which no result reaches, so that multiples of it fit in 64 bits."""
@@ -85,6 +81,7 @@ class PathSearch(Operator):
     bidirectional: bool = False
     _compiled: Automaton | None = None
     _turned: Callable[[], PathSearch] | None = None
+    _unselected: Callable[[], PathSearch] | None = None
     _holds: Predicate | None = None
     _test: HopTest | None = None
 
@@ -93,6 +90,7 @@ class PathSearch(Operator):
         flipped = (path.bound[0] == path.ends[0]) == (path.count is not None)
         self._compiled = Automaton(path.steps, flipped, path.trail, path.mode)
         self._turned = cache(partial(PathSearch, self.input, replace(path, bound=path.bound[::-1]), self.live))
+        self._unselected = cache(partial(PathSearch, self.input, replace(path, count=None), self.live))
         self._holds = None if path.predicate == TRUE else compile_predicate(path.predicate)
         if self.bidirectional and (step := path.steps[1]).predicate != TRUE:
             self._test = HopTest(step.predicate, step.hops[0].variable, step.nodes)
@@ -157,9 +155,14 @@ class PathSearch(Operator):
         return (self._rows(batch, walks, self.live) for walks in self._listed(batch, ends, demand, context))
 
     def _listed(
-        self, batch: Batch, ends: list[IntArray], demand: Demand | None, context: Context, budget: float = inf
+        self,
+        batch: Batch,
+        ends: list[IntArray],
+        demand: Demand | None,
+        context: Context,
+        watch: Watch | None = None,
     ) -> Iterator[Walks]:
-        """Yield all paths, or those that are found by extending ``budget`` walks."""
+        """Yield all paths. ``watch`` sees each walk before it is extended."""
         automaton = self._automaton
         distances: Distances | None = None
         count, visits_max = 0, batch.length * nodes_in_reach(self.path, context.view)
@@ -168,27 +171,30 @@ class PathSearch(Operator):
         arguments = batch.rows()
         distance_of: Callable[[int, int], int] | None = None
 
-        def may_extend(walks: int) -> bool:
+        def count_walks(walks: int) -> None:
             nonlocal count, distances, distance_of
             count += walks
             # Measuring distances pays once the walks outnumber the nodes that it may have to visit.
             if distances is None and may_prune and count > visits_max:
                 distances = self._distances_for_pruning(batch, ends[1], context, group)
                 distance_of = distances.reader()
-            return count <= budget
 
         def admits(row: int, state: int, node: int, length: int) -> bool:
             if state == automaton.final:
                 return len(ends) == 1 or node == ends[1].item(row)
-            if (demand is not None and demand.satisfied.item(arguments.item(row))) or not may_extend(1):
+            if demand is not None and demand.satisfied.item(arguments.item(row)):
                 return False
+            count_walks(1)
+            if watch is not None:
+                watch(None)
             return distance_of is None or length + distance_of(state, row << 32 | node) <= longest
 
         def longer(walks: Walks) -> Iterator[Walks]:
             if demand is not None:
                 walks = walks.take(np.flatnonzero(~demand.satisfied.take(arguments.take(walks.origin))))
-            if not may_extend(len(walks)):
-                return iter(())
+            count_walks(len(walks))
+            if watch is not None:
+                watch(walks)
             if distances is not None:
                 left = distances.of(walks.state, group.keys(walks.origin, walks.nodes[:, -1]))
                 walks = walks.take(np.flatnonzero(left + walks.length <= longest))
@@ -226,31 +232,30 @@ class PathSearch(Operator):
                     rows = np.flatnonzero((search_of >= group.first) & (search_of < group.stop))
                     keys = group.keys(search_of.take(rows) - group.first, ends[1].take(rows))
                 else:
-                    keys = distances.starts()
-                    group.confirm()  # all distances are known
-                    if self._needs_any_long_path(count, distances, keys, context):
-                        keys = yield from self._listed_ends(distances, keys, context)
+                    if count == 1 and not self.path.groups and self._reads_only_ends:
+                        reached, keys = self._any_path_ends(distances, context)
+                        group.confirm()
+                        yield from self._end_rows(distances, reached, context)
+                    else:
+                        keys = distances.starts()
+                        group.confirm()  # all distances are known
                     rows = some.take(keys // group.top)
                 yield from group.when_confirmed(self._chosen(batch, rows, distances, keys, count, context))
 
-    def _needs_any_long_path(self, count: int, distances: Distances, keys: IntArray, context: Context) -> bool:
-        """Return whether it only matters that a path leads to each of ``keys``, and some of them are far away."""
-        if count != 1 or self.path.groups or not self._reads_only_ends or not deep.is_enabled(context):
-            return False
-        return distances.of(0, keys).max(initial=0) >= deep.LONG_HOPS
+    def _any_path_ends(self, distances: Distances, context: Context) -> tuple[IntArray, IntArray]:
+        """Return the keys to which a path leads, and those that are undecided, whose distances are then known."""
+        assert self._unselected is not None
+        listing = partial(self._unselected()._listed, distances.batch, [distances.ends], None, context)
+        return AnyPath(self.path, distances).ends(listing)
 
-    def _listed_ends(self, distances: Distances, keys: IntArray, context: Context) -> Generator[Batch, None, IntArray]:
-        """Find paths to ``keys`` from the bound end, so that they share their beginnings. Return the keys left over.
-
-        A path of its own for each node of a chain would take quadratic time.
-        """
-        group, batch = distances.group, distances.batch
-        search = PathSearch(self.input, replace(self.path, count=None), self.live)
-        found = group.array()
-        for walks in search._listed(batch, [distances.ends], None, context, LISTED_PER_KEY * group.keys_handled):
-            new = found.claim(group.keys(walks.origin, walks.nodes[:, -1]))
-            yield search._rows(batch, walks.take(new), self.live)
-        return keys.compress(found.take(keys) == 0)
+    def _end_rows(self, distances: Distances, keys: IntArray, context: Context) -> Iterator[Batch]:
+        """Return the row of each key's search, extended by its node."""
+        first, last = self.path.ends
+        free_end = last if self.path.bound[0] == first else first
+        for start in range(0, len(keys), context.rows_max):
+            searches, nodes = distances.group.visits(keys[start : start + context.rows_max])
+            rows = distances.batch.take(searches)
+            yield rows.with_columns({free_end: node_column(nodes)}) if free_end in self.live else rows
 
     def _chosen(
         self, batch: Batch, rows: IntArray, distances: Distances, keys: IntArray, count: int, context: Context
