@@ -34,7 +34,8 @@ def statements(size: int) -> list[str]:
         return ", ".join(f"{key}_{name}: {form.format(value)}" for name, form in _TYPES.items())
 
     bounds = f"{in_each_type('lo', f'i * {_WIDTH}')}, {in_each_type('hi', f'(i + 1) * {_WIDTH}')}"
-    periods = ", ".join(f"(:{label} {{id: i, key: i, shop: i % 3, {bounds}}})" for label in _PERIODS)
+    until = f"until: CASE WHEN i < {quarter - 1} THEN (i + 1) * {_WIDTH} END"
+    periods = ", ".join(f"(:{label} {{id: i, key: i, shop: i % 3, {bounds}, {until}}})" for label in _PERIODS)
     return [
         "CREATE CONSTRAINT FOR (n:Version) REQUIRE n.id IS UNIQUE",
         f"UNWIND range(0, {size - 1}) AS i CREATE (:Version {{id: i}})",
@@ -43,6 +44,9 @@ def statements(size: int) -> list[str]:
         f"UNWIND range(0, {quarter - 1}) AS i CREATE {periods}",
         f"UNWIND range(0, {size - 1}) AS i WITH i, i * 7919 % {quarter * _WIDTH} AS t "
         f"CREATE (:Event {{id: i, key: t / {_WIDTH}, shop: t / {_WIDTH} % 3, {in_each_type('t', 't')}}})",
+        "UNWIND range(0, 2) AS id CREATE (:Shop {id: id})",
+        "MATCH (s:Shop), (e:Event {shop: s.id}) CREATE (s)-[:SOLD]->(e)",
+        "MATCH (s:Shop), (r:Period {shop: s.id}) CREATE (s)-[:PRICED]->(r)",
         # Two contacts have each key. They share the mail if it is even, and otherwise the phone.
         f"UNWIND range(0, {quarter - 1}) AS i WITH i, i / 2 AS key CREATE (:Contact {{id: i, key: key, "
         "mail: 'm' + (i - i % 2 * (1 - key % 2)), phone: 'p' + (i - i % 2 * (key % 2))})",
@@ -65,7 +69,8 @@ class Read(NamedTuple):
 
 def draw_read(draw: Draw) -> Read:
     """Return a read of any shape."""
-    return draw.choice((_chain_ends, _chain_path, _interval_join, _interval_join, _as_of_join, _or_join))(draw)
+    joins = (_interval_join, _interval_join, _derived_join, _as_of_join, _denied_join, _as_of_hop, _or_join)
+    return draw.choice((_chain_ends, _chain_path, *joins))(draw)
 
 
 _FIRST: Final = "(a:Version {id: 0})"
@@ -88,9 +93,10 @@ _PATHS: Final = {
 
 def _chain_ends(draw: Draw) -> Read:
     form = draw.choice(list(_ENDS))
+    mode = draw.choice(("", "", "ACYCLIC ", "SIMPLE "))
     return Read(
-        f"the ends of a chain, {form}",
-        f"MATCH {_FIRST}{draw.choice(_REPEATS)}(b) {_ENDS[form]}",
+        f"the ends of {mode}paths along a chain, {form}",
+        f"MATCH {mode}{_FIRST}{draw.choice(_REPEATS)}(b) {_ENDS[form]}",
         f"MATCH (b:Version) WHERE b.id > 0 WITH b {_ENDS[form]}",
     )
 
@@ -122,6 +128,21 @@ _NEAREST: Final = {
         "MATCH {outer} CALL (e) {{ MATCH {inner} WHERE {test} RETURN {extreme} AS bound }} RETURN e.id, bound"
     ),
     "by an aggregate for each row": "MATCH {outer}, {inner} WHERE {test} WITH e, {extreme} AS bound RETURN e.id, bound",
+    "by the first item of collect": (
+        "MATCH {outer}, {inner} WHERE {test} WITH e, r ORDER BY {order} WITH e, collect(r)[0] AS r RETURN e.id, r.id"
+    ),
+    "by head of collect": (
+        "MATCH {outer} OPTIONAL MATCH {inner} WHERE {test} WITH e, r ORDER BY e.id, {order} "
+        "RETURN e.id, head(collect(r.id))"
+    ),
+    "by a slice in a later clause": (
+        "MATCH {outer} MATCH {inner} WHERE {test} WITH e, r ORDER BY {order} WITH e, collect(r.id) AS ids "
+        "RETURN e.id, ids[..1]"
+    ),
+}
+_NEAREST_HOPS: Final = {
+    "by LIMIT in CALL": "CALL (s, e) {{ {match} RETURN r ORDER BY {order} LIMIT 1 }} RETURN e.id, r.id",
+    "by collect": "{match} WITH e, r ORDER BY {order} RETURN e.id, collect(r.id)[0]",
 }
 
 
@@ -159,6 +180,42 @@ def _interval_join(draw: Draw) -> Read:
         f"r.lo_integer <= e.t_integer AND r.lo_integer > e.t_integer - {_WIDTH}",
     )
     return _with_periods("an interval join", _JOINS, draw, draw.choice(tests))
+
+
+def _derived_join(draw: Draw) -> Read:
+    days = "duration.inDays(r.lo_date, e.t_date).days"
+    tests = {
+        "an open end": "r.lo_integer <= e.t_integer AND (r.until IS NULL OR e.t_integer < r.until)",
+        "a difference": f"e.t_integer - r.lo_integer < {_WIDTH} AND r.lo_integer <= e.t_integer",
+        "abs": f"abs(r.lo_integer + {(_WIDTH - 1) / 2} - e.t_integer) < {_WIDTH / 2}",
+        "the days between": f"0 <= {days} < {_WIDTH}",
+    }
+    name = draw.choice(list(tests))
+    return _with_periods(f"a join on {name}", _JOINS, draw, tests[name])
+
+
+def _denied_join(draw: Draw) -> Read:
+    lo, t, _ = _compared(draw)
+    label = draw.choice(_PERIODS)
+    rival = lo.replace("r.", "q.")
+    start = f"MATCH (e:Event){draw.choice((',', ' MATCH', ' OPTIONAL MATCH'))} (r:{label}) WHERE"
+    denial = f"NOT EXISTS {{ (q:{label}) WHERE {rival} <= {t} AND {rival} > {lo} }}"
+    return Read(
+        f"an as-of join of {label}, by NOT EXISTS",
+        f"{start} {lo} <= {t} AND {denial} RETURN e.id, r.id",
+        f"{start} r.key = e.key RETURN e.id, r.id",
+    )
+
+
+def _as_of_hop(draw: Draw) -> Read:
+    lo, t, _ = _compared(draw)
+    form = draw.choice(list(_NEAREST_HOPS))
+    latest = _NEAREST_HOPS[form].format(match=f"MATCH (s)-[:PRICED]->(r) WHERE {lo} <= {t}", order=f"{lo} DESC")
+    return Read(
+        f"the latest neighbour, {form}",
+        f"MATCH (s:Shop)-[:SOLD]->(e) {latest}",
+        "MATCH (e:Event), (r:Period) WHERE r.key = e.key RETURN e.id, r.id",
+    )
 
 
 def _as_of_join(draw: Draw) -> Read:

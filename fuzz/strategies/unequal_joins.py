@@ -90,6 +90,75 @@ def nearest_query(draw: Draw) -> str:
     return f"MATCH (n) {draw.choice(tails)}"
 
 
+def derived_query(draw: Draw) -> str:
+    """Generate a join on an open end or on a difference, beside other conditions."""
+    numbers = draw.choice(_COMPARABLE[:2])
+    one, other = draw.choice(((_operand(draw, numbers, "m"), _operand(draw, numbers, "n")), ("m.x", "n.x")))
+    if draw.chance(50):
+        one, other = other, one
+    operator = draw.choice(_OPERATORS)
+    amount = draw.choice(("1", "2", "-1", "0.5", "n.y", "m.y", "6 / n.y"))
+    days = f"duration.inDays({draw.choice(('n.d, m.d', 'm.d, n.d', 'n.m, m.d'))}).days"
+    terms = [
+        draw.choice(
+            (
+                f"({one} IS NULL OR {one} {operator} {other})",
+                f"({other} {operator} {one} OR {one} IS NULL)",
+                f"({one}) - ({other}) {operator} {amount}",
+                f"abs(({one}) - ({other})) < {amount}",
+                f"{amount} {operator} {days}",
+                f"abs({days}) <= {amount}",
+            )
+        )
+    ]
+    if draw.chance(60):
+        terms.insert(draw.integer(0, 1), draw.choice((*_BESIDE, f"{one} <= {other}", f"({other}) - ({one}) < 2")))
+    return _in_a_clause(draw, " AND ".join(terms))
+
+
+def _from_a_bound(draw: Draw) -> tuple[str, str, bool]:
+    """Draw an inequality that cannot fail. Also return its key, and whether that descends away from the bound."""
+    key = draw.choice(("x", "x", "y", "f", "s", "d", "m", "l"))
+    operator = draw.choice(_OPERATORS)
+    return f"{{0}}.{key} {operator} n.{key}", key, "<" in operator
+
+
+def collected_query(draw: Draw) -> str:
+    """Generate a join whose sorted matches are collected, and of which mostly the first items are read."""
+    test, key, descends = _from_a_bound(draw)
+    inner = f"{draw.choice(('', 'OPTIONAL '))}MATCH {draw.choice(_RIGHT_SIDES)} WHERE {test.format('m')}"
+    order = f"{draw.choice(('', 'n.id, '))}m.{key}{' DESC' if descends else ''}, m"
+    item = draw.choice(("m", "m.y", "m.s", "DISTINCT m.y", "[n.x, m.y]"))
+    read = draw.choice(("c[0]", "head(c)", "c[1]", "c[..2]", "[c[0], c[1..3]]", "c[-1]", "[c[0], size(c)]"))
+    return f"MATCH (n) {inner} WITH n, m ORDER BY {order} WITH n, collect({item}) AS c RETURN n, {read} AS v"
+
+
+def denial_query(draw: Draw) -> str:
+    """Generate a join that keeps the matches of which NOT EXISTS finds no nearer one."""
+    test, key, descends = _from_a_bound(draw)
+    label = draw.choice(("", "", ":A"))
+    outer, inner = draw.choice((("", ""), ("", ""), (" AND m.y = n.y", " AND o.y = m.y"), ("", " AND o.y = m.y")))
+    nearer = f"o.{key} {'>' if descends else '<'} m.{key}"
+    denial = f"NOT EXISTS {{ (o{draw.choice((label, label, ':B'))}) WHERE {test.format('o')} AND {nearer}{inner} }}"
+    clause = draw.choice(("MATCH", "OPTIONAL MATCH"))
+    return f"MATCH (n) {clause} (m{label}) WHERE {test.format('m')}{outer} AND {denial} RETURN n, m"
+
+
+def expansion_query(draw: Draw) -> str:
+    """Generate an expansion of which only the first neighbours from a bound, or an extreme, are read."""
+    test, key, descends = _from_a_bound(draw)
+    hop = draw.choice(("(s)-->(m)", "(s)--(m)", "(s)<-[:R]-(m:A)", "(s)-[m]-()"))
+    inner = f"MATCH {hop} WHERE {test.format('m')}{draw.choice(('', '', ' AND m.y <> 1', ' AND m.id > n.y'))}"
+    order = f"m.{key}{' DESC' if descends else ''}, m"
+    tails = (
+        f"CALL (s, n) {{ {inner} RETURN m ORDER BY {order} LIMIT {draw.integer(1, 2)} }} RETURN s, n, m",
+        f"CALL (s, n) {{ {inner} RETURN {'max' if descends else 'min'}(m.{key}) AS v }} RETURN s, n, v",
+        f"OPTIONAL {inner} WITH s, n, m ORDER BY {order} RETURN s, n, collect(m)[0] AS v",
+    )
+    return f"MATCH {draw.choice(('(s), (n)', '(s)--(n)'))} {draw.choice(tails)}"
+
+
 def unequal_join(draw: Draw) -> str:
     """Generate any of these joins."""
-    return draw.choice((range_query, range_query, nearest_query, nearest_query, or_query))(draw)
+    usual = (range_query, range_query, nearest_query, nearest_query, or_query)
+    return draw.choice((*usual, derived_query, collected_query, denial_query, expansion_query))(draw)

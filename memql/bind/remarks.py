@@ -367,10 +367,8 @@ class _Reader:
         for term in conjuncts(clause.where):
             if _equates(term):
                 join(_variables(term), [])
-            elif isinstance(term, e.Comparison):
-                bounds[frozenset(_variables(term))] += sum(
-                    operator in ("<", "<=", ">", ">=") for operator in term.operators
-                )
+            else:
+                bounds[frozenset(_variables(term))] += _bounds_in(term)
         for names, count in bounds.items():
             if count > 1:  # a single inequality still keeps about half of all pairs
                 join(set(names), [])
@@ -453,6 +451,19 @@ def _equates(term: e.Expression) -> bool:
     return all(
         isinstance(arm, e.Comparison) and arm.operators == ("=",) and _variables(arm) == variables for arm in arms
     )
+
+
+def _bounds_in(term: e.Expression) -> int:
+    """Count the inequalities of a condition. One with an open end counts too, and one on ``abs`` counts twice."""
+    match term:
+        case e.Binary("OR", e.IsNull(_, False), other) | e.Binary("OR", other, e.IsNull(_, False)):
+            return _bounds_in(other)
+        case e.Comparison((e.FunctionCall(name), _), ("<" | "<=",)) if name.lower() == "abs":
+            return 2
+        case e.Comparison(_, operators):
+            return sum(operator in ("<", "<=", ">", ">=") for operator in operators)
+        case _:
+            return 0
 
 
 def _looks_up(patterns: list[p.PathPattern]) -> bool:

@@ -22,8 +22,9 @@ from msgspec.structs import replace
 from memoradb.core.values import INTEGER_MAX
 
 from ..exec.paths.expand import Expand
+from ..exec.ranges import expansion_join
 from ..exec.ranges.bounds import Bound
-from ..exec.ranges.expansion_join import REUSE_MIN, ExpansionJoin
+from ..exec.ranges.expansion_join import ExpansionJoin
 from ..exec.ranges.range_join import Nearest, RangeJoin
 from ..exec.rows.filter import Filter
 from ..exec.rows.project import Project
@@ -293,7 +294,7 @@ def _expansion_join(
     if not e.free_variables(wanted.key) <= _made_by(expand):
         expand = _with_exchanged_hops(expand)
     degree = _rows(expand) / max(_rows(expand.input), 1e-9)
-    if expand.unique or expand.estimate is None or degree < REUSE_MIN:
+    if expand.unique or expand.estimate is None or degree < expansion_join.REUSE_MIN:
         return None
     made = _made_by(expand)
     bounds = [bound for term in terms for bound in bounds_of(term, made, may_derive=False)]

@@ -566,6 +566,22 @@ def nearest_join(p: Pieces) -> str:
     return unequal_joins.nearest_query(p.draw)
 
 
+def derived_bounds(p: Pieces) -> str:
+    return unequal_joins.derived_query(p.draw)
+
+
+def nearest_collect(p: Pieces) -> str:
+    return unequal_joins.collected_query(p.draw)
+
+
+def nearest_by_denial(p: Pieces) -> str:
+    return unequal_joins.denial_query(p.draw)
+
+
+def nearest_expansion(p: Pieces) -> str:
+    return unequal_joins.expansion_query(p.draw)
+
+
 def or_shares(p: Pieces) -> str:
     arms = [f"{p.simple('n')} AND {p.either('m')}" for _ in range(p.draw.integer(2, 3))]
     return f"{p.one(('', 'OPTIONAL '))}MATCH {p.chain('n', 'm')} WHERE {' OR '.join(arms)} RETURN n, m"
@@ -1010,6 +1026,10 @@ BIASED: Final[dict[str, Biased]] = {
         hash_join,
         range_join,
         nearest_join,
+        derived_bounds,
+        nearest_collect,
+        nearest_by_denial,
+        nearest_expansion,
         or_shares,
         join_from_anchor,
         multiway_intersection,

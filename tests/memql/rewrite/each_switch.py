@@ -23,6 +23,7 @@ from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
 from memoradb.memql.cost.constants import Costs
 from memoradb.memql.exec.paths import common_neighbours, deep, intersect
+from memoradb.memql.exec.ranges import expansion_join
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.exec.sets import algebra, evaluation
 from memoradb.memql.kernels import compile as compiler
@@ -43,7 +44,14 @@ from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
 QUERIES_PER_GRAPH = 20
 NEED_INDEXES = ("ordered_index_scan", "join_from_anchor", "order_by_distance_to_knn")
-NEEDS = {"join_from_anchor": ("hash_join", "expand_halves"), "nearest_join": ("range_join", "order_by_limit_to_top")}
+NEEDS = {
+    "join_from_anchor": ("hash_join", "expand_halves"),
+    "derived_bounds": ("range_join",),
+    "nearest_join": ("range_join", "order_by_limit_to_top"),
+    "nearest_collect": ("range_join", "nearest_join"),
+    "nearest_by_denial": ("range_join", "nearest_join"),
+    "nearest_expansion": ("range_join", "nearest_join", "order_by_limit_to_top"),
+}
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
 ANSWERED_SHARE = 0.4
@@ -158,8 +166,11 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(algebra, "KEPT_DEGREE_MIN", 2)
         monkeypatch.setattr(evaluation, "SAVED_NS_MIN", -math.inf)
         monkeypatch.setattr(planning, "FURTHER_HOPS_NS_MIN", 0)
-    if name in ("range_join", "nearest_join", "index_union"):
+    if name in ("range_join", "index_union") or "range_join" in NEEDS.get(name, ()):
         monkeypatch.setattr(ranges, "PAIRS_MIN", 0)
+    if name == "nearest_expansion":
+        monkeypatch.setattr(expansion_join, "REUSE_MIN", 0)
+        monkeypatch.setattr(expansion_join, "EXPANDED_MIN", 0)
     if name == "or_shares":
         monkeypatch.setattr(or_shares, "KEPT_SHARE_MAX", 1.0)
     if name == "type_scan":
