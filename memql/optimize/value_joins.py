@@ -89,7 +89,7 @@ def joined_by_value(
         elif not cannot_fail(term):
             break  # later comparisons would hide its errors
     # Neither join spills: the left side may write, and its constants would be spilled again with each batch.
-    if bounds:
+    if ranges.are_worth_a_join(bounds):
         catalog.use("range_join")
         if not all(bound.is_plain for bound in bounds):
             catalog.use("derived_bounds")

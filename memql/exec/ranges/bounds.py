@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 from msgspec import Struct
 
-from ...plan.expr import MIRRORED, TRUE, Call, Expr, IsNull, Or
+from ...plan.expr import MIRRORED, TRUE, Call, Expr, IsNull, Or, Variable, rewrite_up
 from ...plan.printer import show
+
+LIMIT: Final = Variable(" limit")
+AMOUNT: Final = Variable(" amount")
 
 
 class TimeUnit(Struct, frozen=True):
@@ -27,6 +30,8 @@ class Shift(Struct, frozen=True):
     sign: int
     unit: TimeUnit | None
     """None if the limit is a number."""
+    condition: Expr = TRUE
+    """What a scan may test instead of the bound. ``LIMIT`` and ``AMOUNT`` stand for the values of the left row."""
 
 
 class Bound(Struct, frozen=True):
@@ -55,10 +60,11 @@ class Bound(Struct, frozen=True):
         other_side = "limit" if self.open_side == "value" else "value"
         return Bound(self.limit, MIRRORED[self.operator], self.value, open_side=other_side)
 
-    def test(self, limit: Expr) -> Expr:
-        """Return a predicate that is true for the candidates of ``limit``, for use without a table."""
+    def test(self, limit: Variable, amount: Variable) -> Expr:
+        """Return a predicate for the candidates of a left row's ``limit`` and ``amount``, for use without a table."""
         if self.shift is not None:
-            return TRUE
+            columns: dict[Expr, Expr] = {LIMIT: limit, AMOUNT: amount}
+            return rewrite_up(self.shift.condition, lambda x: columns.get(x, x) if isinstance(x, Variable) else x)
         comparison = Call(self.operator, (self.value, limit))
         if self.open_side is None:
             return comparison

@@ -128,7 +128,7 @@ class RangeJoin(ValueJoin):
     def _keys(self) -> list[Key]:
         keys = super()._keys()
         for name, bound in zip(self._bound_names, self.bounds, strict=True):
-            keys.append(Key(name, bound.limit, bound.test(Variable(name))))
+            keys.append(Key(name, bound.limit, bound.test(Variable(name), Variable(name + _AMOUNT))))
             if bound.shift is not None:
                 keys.append(Key(name + _AMOUNT, bound.shift.amount, TRUE))
         return keys

@@ -20,8 +20,20 @@ from msgspec.structs import replace
 from memoradb.core.calendar import DAY_SECONDS
 from memoradb.core.temporal_parts import canonical_name
 
-from ...exec.ranges.bounds import Bound, Shift, TimeUnit
-from ...plan.expr import MIRRORED, Call, Expr, IsNull, Literal, Or, Property, free_variables, subqueries_in
+from ...exec.ranges.bounds import AMOUNT, LIMIT, Bound, Shift, TimeUnit
+from ...plan.expr import (
+    MIRRORED,
+    TRUE,
+    Call,
+    Expr,
+    IsNull,
+    Literal,
+    Or,
+    Property,
+    free_variables,
+    rewrite_up,
+    subqueries_in,
+)
 from ...plan.printer import show
 from ...plan.properties import is_volatile
 
@@ -125,16 +137,22 @@ def _shifted_bounds(predicate: Expr, right: frozenset[str]) -> list[Bound]:
             value, limit, sign = difference.start, difference.end, -1
         else:
             continue
+        condition = Call(operator, (_with_limit_column(operand, limit), AMOUNT))
         has_maximum = "<" in operator
         if not difference.is_absolute:
             is_upper = has_maximum == (sign > 0)
-            return [Bound(value, "<=" if is_upper else ">=", limit, shift=Shift(amount, sign, difference.unit))]
+            shift = Shift(amount, sign, difference.unit, condition)
+            return [Bound(value, "<=" if is_upper else ">=", limit, shift=shift)]
         if has_maximum:
             return [
-                Bound(value, "<=", limit, shift=Shift(amount, 1, difference.unit)),
+                Bound(value, "<=", limit, shift=Shift(amount, 1, difference.unit, condition)),
                 Bound(value, ">=", limit, shift=Shift(amount, -1, difference.unit)),
             ]
     return []
+
+
+def _with_limit_column(difference: Expr, limit: Expr) -> Expr:
+    return rewrite_up(difference, lambda part: LIMIT if part is limit else part)
 
 
 def _difference(expr: Expr) -> _Difference | None:
@@ -164,4 +182,6 @@ def _keeping_errors(bound: Bound, failing: Expr) -> Bound | None:
     if bound.shift is None:
         unit = None if difference.unit is None else _CLOCK_UNITS[0]
         return replace(bound, operator=bound.operator[0] + "=", shift=Shift(Literal(0), 1, unit))
-    return bound if (bound.shift.unit is None) == (difference.unit is None) else None
+    if (bound.shift.unit is None) != (difference.unit is None):
+        return None
+    return replace(bound, shift=replace(bound.shift, condition=TRUE))

@@ -133,6 +133,8 @@ class Ranges:
             for bound in join_bounds.bounds_of(condition.predicate, right, may_derive, failing):
                 found.append((number, bound))
         bounds = [bound for _, bound in found]
+        if not are_worth_a_join(bounds):
+            return []
         found.sort(key=lambda item: not _is_end_of_range(item[1], bounds))
         return found[:BOUNDS_MAX]
 
@@ -147,6 +149,15 @@ class Ranges:
 
     def _is_indexed(self, predicates: int) -> bool:
         return any(answers & predicates for answers in self._pattern.path_answers.values())
+
+
+def are_worth_a_join(bounds: list[Bound]) -> bool:
+    """Return whether a bound is plain, or two close a range.
+
+    Only a plain bound lets a join count its matches or find the nearest. Listing half of all pairs takes it longer than
+    a filter.
+    """
+    return any(bound.is_plain or _is_end_of_range(bound, bounds) for bound in bounds)
 
 
 def _is_end_of_range(bound: Bound, bounds: list[Bound]) -> bool:

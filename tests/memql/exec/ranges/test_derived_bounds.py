@@ -199,7 +199,7 @@ def test_derived_bounds_keep_the_rows_and_errors_of_nested_loops(kind, seeds):
                 derived = [random_open_end(rng), random_difference(rng, kind), random_difference(rng, kind)]
                 terms = rng.sample(derived, rng.randint(1, 2)) + rng.sample([plain, "r.k = e.k"], rng.randrange(2))
                 rng.shuffle(terms)
-                test = " AND ".join(terms)
+                test = " AND ".join(["r.id >= e.k", *terms])  # a lone derived bound would get no join
                 form = "MATCH (e:E) " + rng.choice(FORMS)
                 query = form.format(test)
                 found = outcome(db, query, batch_rows=rng.choice((None, None, 1)))
