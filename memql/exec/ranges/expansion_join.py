@@ -24,11 +24,14 @@ from ..runtime.operator import Frame, argument_frame
 from ..runtime.traversal import with_nodes
 from .range_join import RangeHalf, RangeJoin
 
-REUSE_MIN: Final = 8
-"""A table is built if the expansion would have this many times as many rows as the table and its probes together."""
+REUSE_MIN: Final = 12
+"""A table is built if the expansion would have this many times as many rows as the table and its probes together.
+
+At 8, the table halves the time for nodes of degree 200, but adds a third for nodes of degree 8.
+"""
 
 EXPANDED_MIN: Final = 16_384
-"""The fewest rows of an expansion that take longer than building and probing a small table."""
+"""The fewest rows of an expansion for which a table is built. At a quarter of this, both take the same time."""
 
 
 class _KeptTable(Kept):

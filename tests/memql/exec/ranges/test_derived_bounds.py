@@ -210,6 +210,26 @@ def test_derived_bounds_keep_the_rows_and_errors_of_nested_loops(kind, seeds):
                 assert (found and sorted(found)) == (expected and sorted(expected)), (seed, query)
 
 
+@pytest.mark.parametrize(
+    ("values", "difference", "amounts"),
+    [
+        (NUMBERS["floats"], "r.lo - e.lo", [-1, 0.1, 0.2, 1e308]),
+        (NUMBERS["large integers"], "r.lo - e.lo", [-1, 1, 2]),
+        ([date(2021, 1, 25) + timedelta(days) for days in range(100)], "duration.inMonths(e.lo, r.lo).months", [-2, 1]),
+        (TIMES["datetimes"][:120], "duration.inDays(e.lo, r.lo).days", [-1, 0, 1, 2]),
+        (TIMES["datetimes"][:60], "duration.inSeconds(e.lo, r.lo).milliseconds", [-1_000, 0, 999]),
+    ],
+    ids=["floats", "large integers", "months", "zones", "parts of a second"],
+)
+def test_no_pair_at_the_edge_of_a_difference_is_lost(values, difference, amounts):
+    query = f"MATCH (e:E) MATCH (r:R) WHERE $n <= {difference} <= $n RETURN count(*)"
+    with tiny(SMALL_TABLES), memoradb.open() as db:
+        db.execute("UNWIND $values AS value CREATE (:E {lo: value}), (:R {lo: value})", {"values": values})
+        assert uses(db, query, "derived_bounds")
+        for n in amounts:
+            assert outcome(db, query, (), {"n": n}) == outcome(db, query, ("derived_bounds",), {"n": n})
+
+
 @pytest.mark.parametrize("kind", ["integers", "large integers", "floats", "datetimes", "others"])
 @campaigns.seeds(quick=2, soak=100)
 def test_the_nearest_matches_are_those_of_all_pairs(kind, seeds):
