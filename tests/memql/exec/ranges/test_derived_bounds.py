@@ -124,6 +124,9 @@ ZONES = [UTC, *map(ZoneInfo, ("Europe/Berlin", "Pacific/Apia", "Pacific/Kiritima
 DAYS = [date(2011, 12, 29) + timedelta(days) for days in (0, 1, 2, 3, 31, 33, 61, 62, 63, 87, 88, 365, 366, 367, 3653)]
 CLOCKS = [time(0), time(0, 0, 0, 999_999), time(0, 0, 1, 1), time(0, 1), time(1, 30), time(23, 59, 59, 999_999)]
 LOCAL = [datetime.combine(day, clock) for day in DAYS for clock in CLOCKS]
+AROUND_A_LONG_DAY = [
+    (datetime(2021, 10, 30, tzinfo=UTC) + timedelta(minutes=30 * step)).astimezone(ZONES[1]) for step in range(120)
+]
 NUMBERS = {
     "integers": [-3, -1, 0, 1, 2, 3, 5],
     "large integers": [sign * (base + step) for sign in (1, -1) for base in (2**53, 2**61) for step in range(4)],
@@ -213,15 +216,16 @@ def test_derived_bounds_keep_the_rows_and_errors_of_nested_loops(kind, seeds):
 @pytest.mark.parametrize(
     ("values", "difference", "amounts"),
     [
-        (NUMBERS["floats"], "r.lo - e.lo", [-1, 0.1, 0.2, 1e308]),
-        (NUMBERS["large integers"], "r.lo - e.lo", [-1, 1, 2]),
-        ([date(2021, 1, 25) + timedelta(days) for days in range(100)], "duration.inMonths(e.lo, r.lo).months", [-2, 1]),
-        (TIMES["datetimes"][:120], "duration.inDays(e.lo, r.lo).days", [-1, 0, 1, 2]),
+        (NUMBERS["floats"] * 4, "r.lo - e.lo", [-1, 0.1, 0.2, 1e308]),
+        (NUMBERS["large integers"] * 4, "r.lo - e.lo", [-1, 1, 2]),
+        ([date(2021, 6, 25) + timedelta(days) for days in range(100)], "duration.inMonths(e.lo, r.lo).months", [-2, 1]),
+        (AROUND_A_LONG_DAY, "duration.inDays(e.lo, r.lo).days", [-1, 0, 1]),
         (TIMES["datetimes"][:60], "duration.inSeconds(e.lo, r.lo).milliseconds", [-1_000, 0, 999]),
     ],
     ids=["floats", "large integers", "months", "zones", "parts of a second"],
 )
 def test_no_pair_at_the_edge_of_a_difference_is_lost(values, difference, amounts):
+    """The join needs enough rows to build its table, since a scan tests the condition itself."""
     query = f"MATCH (e:E) MATCH (r:R) WHERE $n <= {difference} <= $n RETURN count(*)"
     with tiny(SMALL_TABLES), memoradb.open() as db:
         db.execute("UNWIND $values AS value CREATE (:E {lo: value}), (:R {lo: value})", {"values": values})
