@@ -14,19 +14,31 @@ from memoradb.database import Transaction
 from tests.isolation.statements import GRAPH, QUERIES, SCHEMA, WRITES
 
 
-@pytest.fixture(scope="module")
-def shared() -> Iterator[memoradb.Database]:
-    """One database for all pairs, so that each statement is compiled once."""
+def with_schema() -> Iterator[memoradb.Database]:
     with memoradb.open() as db:
         for statement in SCHEMA.strip().split(";"):
             db.execute(statement)
         yield db
 
 
+@pytest.fixture(scope="module")
+def shared() -> Iterator[memoradb.Database]:
+    """One database for all pairs, so that each statement is compiled once."""
+    yield from with_schema()
+
+
+@pytest.fixture(scope="module")
+def for_indexes() -> Iterator[memoradb.Database]:
+    """Another for the writes that change the schema, since they make all statements be planned again."""
+    yield from with_schema()
+
+
 def reset(db: memoradb.Database) -> None:
-    db.execute("MATCH (n) DETACH DELETE n")
     db.execute("DROP INDEX another IF EXISTS")
-    db.execute(GRAPH)
+    with db.begin() as tx:  # one commit, since keeping the five indexes up is most of this file's time
+        tx.execute("MATCH (n) DETACH DELETE n")
+        tx.execute(GRAPH)
+        tx.commit()
 
 
 @pytest.fixture
@@ -46,9 +58,12 @@ def commits(tx: Transaction) -> bool:
 
 
 @pytest.mark.parametrize("query", QUERIES)
-def test_a_transaction_whose_answer_is_no_longer_true_does_not_commit(db: memoradb.Database, query: str) -> None:
+def test_a_transaction_whose_answer_is_no_longer_true_does_not_commit(
+    shared: memoradb.Database, for_indexes: memoradb.Database, query: str
+) -> None:
     needless, changed = 0, 0
     for write in WRITES:
+        db = for_indexes if "INDEX" in write else shared
         reset(db)
         tx = db.begin()
         before = tx.execute(query).rows
