@@ -6,7 +6,9 @@ from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import nullcontext
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -22,6 +24,7 @@ from memoradb.core.errors import (
     MemQLError,
 )
 from memoradb.memql.administration.catalogue import Token, User
+from memoradb.memql.administration.secrets import password_hash
 from memoradb.server import authority as module
 from memoradb.server.authority import (
     FAILURES_MAX,
@@ -67,10 +70,19 @@ class Logins:
         return asyncio.run(self.attempt(*arguments, **options))
 
 
+hashed_once = cache(password_hash)
+
+
+def create_user(database, name):
+    """Hash the password once for all fixtures, since that takes longer than most of the tests."""
+    with patch("memoradb.memql.administration.statements.password_hash", hashed_once):
+        database.execute(f"CREATE USER {name} SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
+
+
 @pytest.fixture
 def users():
     with memoradb.open() as database:
-        database.execute("CREATE USER ada SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
+        create_user(database, "ada")
         yield database
 
 
@@ -201,7 +213,7 @@ def test_only_a_bearer_token_and_a_basic_password_are_credentials(header, expect
 def team(tmp_path: Path) -> Iterator[Served]:
     with serve(bolt=True, path=tmp_path / "data", log_statements=True, log_file=str(tmp_path / "log")) as served:
         for name, role in (("root", "admin"), ("ada", "editor")):
-            served.database.execute(f"CREATE USER {name} SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
+            create_user(served.database, name)
             served.database.execute(f"GRANT ROLE {role} TO {name}")
         yield served
 
