@@ -916,7 +916,7 @@ def _items_like(model: StringColumn | TypedColumn, items: list[Any]) -> Column |
         return lifted if isinstance(lifted, TypedColumn) and lifted.kind == model.kind else None
     if set(map(type, items)) != {str}:
         return None
-    codes = {text: model.dictionary.code(text) for text in set(items)}
+    codes = {text: model.dictionary.code(text) for text in dict.fromkeys(items)}
     if -1 in codes.values():
         return None
     return StringColumn(np.fromiter(map(codes.__getitem__, items), np.int32, len(items)), model.dictionary)
