@@ -26,6 +26,9 @@ ITEMS_MEAN_MAX: Final = 64
 ITEMS_FREE: Final = 1 << 16
 """The items that a column may have beyond that mean, so that its first few lists do not decide."""
 
+STRING_BYTES_FREE: Final = 1 << 16
+"""The size of a dictionary from which long strings end the form. Untyped lists can leave memory, and it cannot."""
+
 LIST_MISFITS_MAX: Final = 256
 """The most misfits among typed lists. Each makes its batch Python objects, so that more would leave no gain."""
 
