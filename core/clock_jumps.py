@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from .calendar import DAY_NS
+from .temporal.calendar import DAY_NS
 
 JUMP_NS: Final = 3 * DAY_NS
 """A longer step of the clock is a jump, unless a process has run through it. A jump counts once it has lasted this

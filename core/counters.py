@@ -2,7 +2,7 @@
 
 from msgspec import Struct, structs
 
-from .serializable import SerializableStruct
+from .scalars.serializable import SerializableStruct
 
 
 class Counters(SerializableStruct, Struct):

@@ -11,8 +11,8 @@ from __future__ import annotations
 from typing import ClassVar, Self
 
 from .error_table import GQLSTATUS
-from .printable import printable
 from .spans import Position, Span, position_of, render_caret
+from .text.printable import printable
 
 COMPILE_TIME = "compile time"
 RUNTIME = "runtime"

@@ -12,7 +12,7 @@ from .errors import MissingExtra
 @cache
 def extra_hint(extra: str) -> str:
     """Say how to add an extra to this installation. Every message about a missing extra uses this."""
-    from .installation import Installation  # importlib.metadata is slow to import
+    from .host.installation import Installation  # importlib.metadata is slow to import
 
     return f"Install the extra `{extra}` with: {Installation.current().command_for(extra)}"
 

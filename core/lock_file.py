@@ -22,7 +22,7 @@ from _thread import allocate_lock
 from contextlib import suppress
 from typing import Final
 
-from .forks import keep_from_children
+from .concurrency.forks import keep_from_children
 
 LOCKED_OFFSET: Final = 1 << 30
 """Offset of the byte locked on Windows. Locked bytes cannot be read there, so it lies far beyond the text."""

@@ -9,7 +9,7 @@ from msgspec import Struct, structs
 
 from .errors import LimitError, TypeMismatch
 from .limits import ORIGIN_TEXT_MAX
-from .serializable import SerializableStruct
+from .scalars.serializable import SerializableStruct
 
 
 class Origin(SerializableStruct, Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):

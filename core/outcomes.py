@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from . import errors
-from .cancellation import CURRENT, Cancellation
+from .concurrency.cancellation import CURRENT, Cancellation
 from .errors import MemoraDBError
 
 COMMITTED: Final = "CommittedWithoutAnswer"

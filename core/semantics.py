@@ -7,8 +7,8 @@ openCypher defines four relations over values (CIP2016-06-14), which are easy to
 * *orderability* (ORDER BY, min, max) is a total order over all values;
 * *equivalence* (DISTINCT, grouping) is like equality, except that null matches null and NaN matches NaN.
 
-Property tests check the vectorised kernels against these functions. Arithmetic is in ``core.arithmetic`` and type
-conversion in ``core.coercion``.
+Property tests check the vectorised kernels against these functions. Arithmetic is in ``core.scalars.arithmetic`` and
+type conversion in ``core.scalars.coercion``.
 """
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
@@ -21,16 +21,16 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import astuple
 
-from . import strings
-from .allocation import LEDGER, SHORT_LIST, require, sliced_list
+from .concurrency.pieces import CHARACTERS, ITEMS, paced, spend
 from .errors import ArithmeticOverflow, TypeMismatch
 from .lazy_modules import LazyModule
 from .limits import PROPERTY_KEY_MAX
-from .pieces import CHARACTERS, ITEMS, paced, spend
-from .spatial import Point
-from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from .scalars import strings
+from .scalars.allocation import LEDGER, SHORT_LIST, require, sliced_list
+from .scalars.spatial import Point
+from .scalars.vectors import Vector
+from .temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
-from .vectors import Vector
 
 if TYPE_CHECKING:
     from .patterns import pattern as regex

@@ -8,7 +8,7 @@ from typing import ClassVar, Final
 from msgspec import Struct
 from msgspec.structs import astuple
 
-from .serializable import SerializableStruct
+from .scalars.serializable import SerializableStruct
 
 
 class Span(Struct, frozen=True):

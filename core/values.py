@@ -11,7 +11,7 @@ STRING             ``str``                                the same
 BYTES              ``bytes``                              the same
 LIST, MAP          ``list``, ``dict[str, Value]``         the same
 temporal           the classes of ``core.temporal``       the same (``str()`` is toString)
-POINT, VECTOR      ``core.spatial``, ``core.vectors``     the same
+POINT, VECTOR      the classes of ``core.scalars``        the same
 NODE               ``NodeRef`` (a slot)                   ``Node`` (id, labels, properties)
 RELATIONSHIP       ``RelationshipRef`` (a slot)           ``Relationship``
 PATH               ``PathRef`` (slots)                    ``Path``
@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from .serializable import Serializable, is_read_by_pydantic
+from .scalars.serializable import Serializable, is_read_by_pydantic
 
 Value: TypeAlias = Any
 """Any MemQL value. A recursive union would be more precise, but would make type errors unreadable."""

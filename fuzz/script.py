@@ -26,7 +26,7 @@ from typing import Any
 
 import memoradb
 from memoradb.core.errors import ConfigurationError, MemoraDBError
-from memoradb.core.text_files import decode
+from memoradb.core.text.text_files import decode
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
 

@@ -18,10 +18,10 @@ from typing import Any, Final, cast
 
 import memoradb
 from memoradb.backup.target import Stat
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, CorruptionError, TargetUnavailable
 from memoradb.core.rng import SeededRandom
+from memoradb.core.temporal.calendar import SECOND_NS
 from memoradb.database import Database
 from memoradb.memory.schema import BOOKKEEPING, CURRENT
 from memoradb.memory.sync.segments import decode

@@ -12,10 +12,10 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
-from memoradb.core.growth import grown
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.numeric.growth import grown
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.merge_policy import ENTRIES
 from memoradb.storage.overlay.overlay import Overlay

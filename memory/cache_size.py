@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.footprint import bitmap_bytes
+from memoradb.core.ram.footprint import bitmap_bytes
 
 WHOLE_MAX: Final = 16
 """Up to this many parts of an object are all measured. More are mostly entries of one kind, and are sampled."""

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from memoradb.core.origin import PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 from memoradb.core.values import Value
 from memoradb.memql.time_zone import zone_of
 

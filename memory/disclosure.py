@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.memql.disclosure import Disclosure
 from memoradb.storage.view import Element, GraphView
 

@@ -13,7 +13,7 @@ import msgspec
 
 from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value
 from memoradb.memql.syntax.suggest import did_you_mean
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING
 
-from memoradb.core.allocation import counted
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.scalars.allocation import counted
 from memoradb.core.values import Value
 from memoradb.memql.functions.registry import FunctionDefinition, FunctionRegistry
 from memoradb.memql.types import Type

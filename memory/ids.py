@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from memoradb.core.rng import Random
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 """Base-32 alphabet of ids, in byte order and without letters that resemble digits."""

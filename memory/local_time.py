@@ -10,10 +10,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from memoradb.core.calendar import DAY_NS, SECOND_NS
 from memoradb.core.errors import ArgumentError, MemoraDBError, MemQLError
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant, at_zone
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.temporal.calendar import DAY_NS, SECOND_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, at_instant, at_zone
+from memoradb.core.temporal.parse import parse_datetime
 
 _CLOCK: Final = r"(.+?),? (?:at )?(\d\d?)(?=:|\s?[ap]m)(?::([0-5]\d))?\s?([ap]m)?"
 _ELAPSED: Final = r"(in )?(\d{1,6}|an?) (minute|hour)s?(?(1)| ago)"

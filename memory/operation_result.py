@@ -6,8 +6,8 @@ from typing import Any, cast
 
 from msgspec import Struct, structs
 
-from memoradb.core.python_values import python_value
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.python_values import python_value
+from memoradb.core.scalars.serializable import SerializableStruct
 
 
 class OperationResult(SerializableStruct):

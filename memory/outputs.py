@@ -10,7 +10,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from .model.fields import Use, completed
 from .operation import AuthorName, FirstSpeaker, StaleMark, Written

@@ -11,10 +11,10 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.structs import astuple
 
-from memoradb.core.columns import Column, FinishedColumn, ListColumn
-from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES, column_bytes
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import DateTime
+from memoradb.core.columnar.columns import Column, FinishedColumn, ListColumn
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.ram.footprint import ENTRY_BYTES, NUMBER_BYTES, column_bytes
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.memql.exec.runtime.calls import Table
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.materialise import Meter, materialise

@@ -10,8 +10,8 @@ from threading import get_ident
 from typing import TYPE_CHECKING, Any
 
 from memoradb.core.caller import Action, refusal
-from memoradb.core.cancellation import CURRENT, Cancellation, interrupted
 from memoradb.core.clock import Clock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, interrupted
 from memoradb.core.errors import Cancelled
 
 from .exec.runtime.calls import Active, Progress

@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import MemQLError, SemanticError
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.pieces import checked
 from memoradb.core.spans import Span, position_of
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.core.values import Value
 
 from .types import Type, require
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import Column
+    from memoradb.core.columnar.columns import Column
 
     from .bind.catalog import Catalog
     from .exec.runtime.context import Context

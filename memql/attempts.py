@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import Cancelled, DeadlineExceeded, NotLeader, SnapshotTooOld, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.storage.overlay.indexes import checking_uniqueness

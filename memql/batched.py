@@ -19,10 +19,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from msgspec.structs import astuple, replace
 
-from memoradb.core.allocation import LEDGER, Ledger
-from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.caller import Action, authorize
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import ConstantColumn
 from memoradb.core.errors import (
     ArgumentError,
     ConstraintError,
@@ -32,6 +31,7 @@ from memoradb.core.errors import (
     TransactionError,
 )
 from memoradb.core.origin import PARTIAL_ANSWER, Origin
+from memoradb.core.scalars.allocation import LEDGER, Ledger
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.transactions.transaction import Transaction

@@ -8,9 +8,9 @@ from contextlib import contextmanager
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import ConstantColumn, Kind, StringColumn, TypedColumn, lift
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import ConstantColumn, Kind, StringColumn, TypedColumn, lift
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.values import NodeRef, Path, PathRef, RelationshipRef, Value
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.view import Element, GraphView

@@ -9,15 +9,15 @@ import numpy as np
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError, DatabaseClosed
 from memoradb.core.origin import Origin
-from memoradb.core.pieces import paced
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.serializable import SerializableStruct
+from memoradb.core.scalars.stored_equality import is_same
 from memoradb.core.spaces import Spaces
-from memoradb.core.stored_equality import is_same
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value, unshare_properties
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView

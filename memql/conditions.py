@@ -12,8 +12,8 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.samples import SAMPLE_MAX, SampledView, bounded_values, of_types, spread, untracked
 from memoradb.storage.view import Element, GraphView
 

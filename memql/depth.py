@@ -9,9 +9,9 @@ from __future__ import annotations
 import sys
 from typing import Final
 
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import QueryTooComplex
 from memoradb.core.limits import STATEMENT_DEPTH_MAX
-from memoradb.core.locks import SectionLock
 from memoradb.core.spans import Span
 
 SHALLOW_DEPTH: Final = 50

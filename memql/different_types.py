@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from memoradb.core.semantics import type_name
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
 from memoradb.storage.samples import SAMPLE_MAX, bounded_values, sampled_slots, untracked
 from memoradb.storage.view import Element, GraphView

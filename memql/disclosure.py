@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.storage.view import Element, GraphView
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from memoradb.core.cancellation import uninterrupted
+from memoradb.core.concurrency.cancellation import uninterrupted
 from memoradb.core.errors import MemQLError
-from memoradb.core.garbage import GradualList
+from memoradb.core.ram.garbage import GradualList
 from memoradb.storage.view import Counters, GraphView
 
 from .batch_size import output_rows

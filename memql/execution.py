@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.values import Value
 
 from .activity import Statement

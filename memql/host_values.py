@@ -16,9 +16,9 @@ from typing import Any, Final, cast
 from msgspec import Struct, structs
 
 from memoradb.core import limits
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import LimitError, TypeMismatch
 from memoradb.core.extras import import_extra
-from memoradb.core.pieces import paced
 
 _CONTAINERS: Final = (dict, list, tuple, deque, set, frozenset)
 _CONVERSIONS: Final = {

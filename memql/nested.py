@@ -21,9 +21,9 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
-from memoradb.core import sections
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import ArgumentError, MemQLError, TransactionClosed
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import Spaces

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.scalars.serializable import SerializableStruct
 from memoradb.core.spans import Position, Span, position_of
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from msgspec import Struct, structs
 
 from memoradb.core.caller import OWNER, Caller
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 

@@ -13,11 +13,11 @@ from operator import itemgetter
 from typing import Any, Final
 
 from memoradb.core import limits
+from memoradb.core.concurrency.pieces import CHARACTERS, ITEMS, paced, spend, text_pieces, timed_slices
 from memoradb.core.errors import ArithmeticOverflow, LimitError, ParameterMissing, TypeMismatch
-from memoradb.core.pieces import CHARACTERS, ITEMS, paced, spend, text_pieces, timed_slices
+from memoradb.core.scalars.spatial import Point
 from memoradb.core.spans import Span
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .host_values import cell_value, frame_rows, is_model, model_value, simplified

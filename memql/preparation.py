@@ -23,10 +23,10 @@ from typing import Final
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled, while_waiting
+from memoradb.core.concurrency.cancellation import check_cancelled, while_waiting
+from memoradb.core.concurrency.single_flight import SingleFlight
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
 from memoradb.core.limits import PLAN_CACHE_TEXT_BYTES, STATEMENT_DEPTH_MAX
-from memoradb.core.single_flight import SingleFlight
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 from memoradb.storage.store.spaces_cache import SpacesCache

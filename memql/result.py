@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias
 from msgspec import Struct
 
 from memoradb.core.counters import Counters
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.serializable import SerializableStruct
 from memoradb.core.values import Value
 
 from .notifications import Notification
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import Column
+    from memoradb.core.columnar.columns import Column
     from memoradb.storage.view import GraphView
 
     from .plan.logical import LogicalPlan

@@ -26,11 +26,9 @@ from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 from msgspec import structs
 
-from memoradb.core import mappings
-from memoradb.core.allocation import out_of_memory
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import CURRENT, Cancellation, before_wait
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, before_wait
 from memoradb.core.errors import (
     ArgumentError,
     Cancelled,
@@ -40,11 +38,13 @@ from memoradb.core.errors import (
     OutcomeUnknown,
     TransactionLost,
 )
-from memoradb.core.heap import share_freed_memory
 from memoradb.core.isolation import STATEMENT_CHECKS
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import depends_on_data
+from memoradb.core.ram import mappings
+from memoradb.core.ram.heap import share_freed_memory
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.core.scalars.allocation import out_of_memory
 from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay

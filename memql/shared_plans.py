@@ -13,10 +13,10 @@ from typing import Final, cast
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.cache import Cache, LruPolicy
-from memoradb.core.cancellation import while_waiting
+from memoradb.core.concurrency.cancellation import while_waiting
+from memoradb.core.concurrency.forks import reset_in_children
 from memoradb.core.errors import MemQLError
-from memoradb.core.forks import reset_in_children
+from memoradb.core.ram.cache import Cache, LruPolicy
 from memoradb.storage.view import (
     Direction,
     Fact,

@@ -15,7 +15,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.values import Value
 from memoradb.storage.samples import SAMPLE_MAX, bounded_values, sampled_slots, untracked
 from memoradb.storage.view import Element, GraphView

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import Final
 
 from memoradb.core import limits
-from memoradb.core.allocation import LEDGER
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.scalars.allocation import LEDGER
 
 from .exec.runtime.context import Context, batch_bytes
 from .exec.runtime.materialise import Meter, shown

@@ -15,9 +15,9 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core import calendar
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, LocalDateTime, at_zone
+from memoradb.core.temporal import calendar
+from memoradb.core.temporal.datetimes import DateTime, LocalDateTime, at_zone
 from memoradb.core.values import Element
 
 if TYPE_CHECKING:

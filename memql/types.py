@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Final
 from msgspec import Struct
 
 from memoradb.core.errors import SemanticError
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import NONZERO_MIN, Vector
 from memoradb.core.spans import Span
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
-from memoradb.core.vectors import NONZERO_MIN, Vector
 
 
 class Type(Flag):

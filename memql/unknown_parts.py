@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.temporal_parts import TypeName, look_up_part
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.parts import TypeName, look_up_part
 
 from .syntax.suggest import did_you_mean
 from .types import Type, type_text

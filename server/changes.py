@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import structs
 
-from memoradb.core.footprint import value_bytes
+from memoradb.core.ram.footprint import value_bytes
 from memoradb.core.spaces import Spaces
 from memoradb.memql.changes import Change, CommittedChanges, check_after, committed_changes
 from memoradb.storage.engine import Engine

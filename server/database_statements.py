@@ -11,7 +11,7 @@ from typing import Final, cast
 from memoradb.core.caller import Action, Caller, Need
 from memoradb.core.errors import ConfigurationError, MemoraDBError, OutcomeUnknown
 from memoradb.core.outcomes import COMMITTED
-from memoradb.core.temporal import from_python
+from memoradb.core.temporal.datetimes import from_python
 from memoradb.memql.administration.statements import ALIAS, databases_table, on_empty_graph, table
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult

@@ -22,7 +22,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from memoradb.backup.target import Target
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
-from memoradb.core.mappings import unmap_unused
+from memoradb.core.ram.mappings import unmap_unused
 from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.storage.disk.vfs import RealVfs, translate

@@ -10,7 +10,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.repository import Place, heads_at, is_git_directory, place_of_git
+from memoradb.core.host.repository import Place, heads_at, is_git_directory, place_of_git
 from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.repositories import follow_repository

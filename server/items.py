@@ -23,8 +23,8 @@ from typing import Any, Final
 import numpy as np
 
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columnar.columns import ConstantColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, EntityNotFound, SchemaError, UniqueViolation
 from memoradb.core.semantics import order_key
 from memoradb.memql.result import StatementResult

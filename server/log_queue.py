@@ -7,7 +7,7 @@ import logging
 import threading
 from typing import Final
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 WAITING_MAX: Final = 2_000
 """Maximum entries waiting to be written. Further ones are dropped and counted."""

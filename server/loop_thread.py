@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from concurrent.futures import Future
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 
 
 class LoopThread:

@@ -10,7 +10,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import StorageError
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.core.version import __version__
 from memoradb.database import Database
 from memoradb.storage.engine import Engine

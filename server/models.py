@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
+from memoradb.core.concurrency.queueing import FairSemaphore
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.queueing import FairSemaphore
 from memoradb.database import Database
 
 from .config import ServerConfig

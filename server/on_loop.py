@@ -15,7 +15,7 @@ from typing import Final, TypeVar
 
 from msgspec import structs
 
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.outcomes import depends_on_data
 from memoradb.memql.options import Options

@@ -11,9 +11,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final, TypeVar
 
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import Clock
 from memoradb.core.errors import QuotaExceeded
+from memoradb.core.temporal.calendar import SECOND_NS
 from memoradb.memory.model.former import FORMER, removal_bytes
 from memoradb.memql.administration.catalogue import ONLY_DATABASE
 from memoradb.memql.administration.quotas import NO_QUOTA, PROVIDED, Quota

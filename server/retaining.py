@@ -9,8 +9,8 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.database import Database
 
 from .due_times import DueTimes, state_with_rules

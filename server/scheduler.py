@@ -7,7 +7,7 @@ the tasks of each kind run one at a time in their *lane*, and a task's cancellat
   is. Turns go round-robin to clients, however many tasks each has.
 - A long task stands back while an event loop or a short task has work, and goes on as soon as they have none. The
   pauses are limited to a multiple of the time that long tasks have run.
-- While that happens, tasks cut the steps that would keep others waiting; see ``core.steps``.
+- While that happens, tasks cut the steps that would keep others waiting; see ``core.concurrency.steps``.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
 - *Background* tasks, such as the web UI's reads, stand back for all others from their start. Nothing stands back for
   them.
@@ -25,10 +25,10 @@ from collections.abc import Callable, Generator, Hashable
 from contextlib import contextmanager
 from typing import Final
 
-from memoradb.core.cancellation import CURRENT, Cancellation, StepTimer
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, StepTimer
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.tuning import is_tuning_allowed
+from memoradb.core.ram.tuning import is_tuning_allowed
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .lanes import Lane

@@ -16,7 +16,7 @@ from contextvars import Context
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 from memoradb.memory.text.secrets import without_secrets

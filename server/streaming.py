@@ -15,10 +15,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
 from memoradb.core import limits
-from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, QueryMemoryExceeded, TransactionLost
-from memoradb.core.heap import give_back_freed_memory
 from memoradb.core.outcomes import COMMITTED
+from memoradb.core.ram.heap import give_back_freed_memory
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, StatementResult, values_of
 from memoradb.storage.erasure.receipts import latest

@@ -17,8 +17,8 @@ from queue import Empty, SimpleQueue
 from typing import Any, Final
 
 from memoradb.core import outcomes
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.storage.log.group_commit import COMPANY_SECONDS
 
 IDLE_SECONDS: Final = 1.0

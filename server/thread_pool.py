@@ -13,7 +13,7 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, TypeAlias, TypeVar
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 
 T = TypeVar("T")
 _Work: TypeAlias = tuple[Future[Any], Callable[[], Any]]

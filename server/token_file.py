@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.text_files import Undecodable, decode
+from memoradb.core.text.text_files import Undecodable, decode
 
 VARIABLE: Final = "MEMORADB_TOKEN"
 

@@ -26,8 +26,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_NS, SECOND_NS
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     IntArray,
@@ -38,16 +37,17 @@ from memoradb.core.columns import (
     TypedColumn,
     take_or_null,
 )
-from memoradb.core.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.list_columns import offsets_of, typed_lists
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.columnar.vector_columns import float_lists
+from memoradb.core.concurrency.pieces import HUGE
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
-from memoradb.core.list_columns import offsets_of, typed_lists
-from memoradb.core.pieces import HUGE
-from memoradb.core.temporal import Duration
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
-from memoradb.core.temporal_parse import parse_zone
-from memoradb.core.text_column import TextColumn
+from memoradb.core.temporal.calendar import DAY_NS, SECOND_NS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind, datetimes_at
+from memoradb.core.temporal.datetimes import Duration
+from memoradb.core.temporal.parse import parse_zone
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.core.vector_columns import float_lists
 
 if TYPE_CHECKING:
     import pyarrow

@@ -20,8 +20,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     Dictionary,
     IntArray,
@@ -29,10 +28,11 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.core.semantics import equivalence_key, order_key
-from memoradb.core.temporal_columns import TemporalColumn, value_of
+from memoradb.core.temporal.columns import TemporalColumn, value_of
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 if TYPE_CHECKING:
     from .view import RangeBound

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import WriteConflict
 from memoradb.core.spaces import SPACE, SpaceSet, digest_of
 from memoradb.core.values import Value

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray
-from memoradb.core.footprint import bitmap_bytes
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import bitmap_bytes
 from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.core.values import Value
 

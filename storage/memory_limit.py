@@ -25,22 +25,22 @@ import weakref
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.byte_sizes import DEFAULT_LIMIT as DEFAULT_LIMIT
-from memoradb.core.byte_sizes import parse_byte_size
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     ConstantColumn,
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.columnar.list_columns import TypedLists
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.encoding.packed_vectors import PACKABLE, pack
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded, QueryMemoryExceeded
-from memoradb.core.footprint import stored_values_bytes, value_bytes
+from memoradb.core.host.machine import private_bytes
 from memoradb.core.limits import RESULT_OVERHEAD_BYTES
-from memoradb.core.list_columns import TypedLists
-from memoradb.core.machine import private_bytes
-from memoradb.core.packed_vectors import PACKABLE, pack
-from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.vector_columns import VectorColumn
+from memoradb.core.ram.footprint import stored_values_bytes, value_bytes
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.text.byte_sizes import DEFAULT_LIMIT as DEFAULT_LIMIT
+from memoradb.core.text.byte_sizes import parse_byte_size
 
 from .disk.loads import LOADS
 

@@ -19,13 +19,13 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, run_starts
-from memoradb.core.codec import digest
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.columnar.name_sets import NameSets
 from memoradb.core.counters import Counters as Counters
-from memoradb.core.name_sets import NameSets
+from memoradb.core.encoding.codec import digest
+from memoradb.core.encoding.serde import encode
+from memoradb.core.numeric.arrays import distinct, run_starts
 from memoradb.core.origin import Origin
-from memoradb.core.serde import encode
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Element as Element
 from memoradb.core.values import Value
@@ -119,7 +119,7 @@ class IndexDefinition(Struct, frozen=True):
 
     The ``options`` of VECTOR are ``dimensions`` (int), ``similarity`` (``cosine`` | ``euclidean``), ``m`` and
     ``ef_construction``. FULLTEXT has those of ``text.settings``. TYPE has ``type``, in the syntax of
-    ``core.property_type``.
+    ``core.scalars.property_type``.
     """
 
     name: str

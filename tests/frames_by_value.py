@@ -8,11 +8,11 @@ from typing import Any, Final
 import numpy as np
 import pandas
 
-from memoradb.core.calendar import DAY_NS, zone
-from memoradb.core.packed_vectors import pack
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset, ns_of
+from memoradb.core.encoding.packed_vectors import pack
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_NS, zone
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset, ns_of
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.core.vectors import Vector
 from memoradb.result import plain
 
 _DAYS: Final = range(-719_162, 2_932_897)

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock, SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import (
     Cancelled,
     ConfigurationError,
@@ -24,7 +24,7 @@ from memoradb.core.errors import (
     UniqueViolation,
     WriteConflict,
 )
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.session import Options
 from tests.backends import in_another_thread
@@ -48,7 +48,7 @@ def count(db, pattern="(n)") -> int:
 
 def test_a_database_in_memory_opens_in_a_few_hundred_calls(monkeypatch):
     # The cost of reading the real limit depends on how deeply the machine nests its control groups.
-    monkeypatch.setattr("memoradb.core.machine.machine_memory", lambda: 2**34)
+    monkeypatch.setattr("memoradb.core.host.machine.machine_memory", lambda: 2**34)
     memoradb.open(None).close()
     opened = []
     assert calls(lambda: opened.append(memoradb.open(None))) < 700

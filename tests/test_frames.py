@@ -11,13 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.calendar import DAY_MAX, DAY_NS
-from memoradb.core.columns import Kind, TypedColumn, lift, take_or_null
+from memoradb.core.columnar.columns import Kind, TypedColumn, lift, take_or_null
+from memoradb.core.columnar.detached_strings import DetachedStrings
+from memoradb.core.columnar.encoded_strings import EncodedStrings
 from memoradb.core.counters import Counters
-from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.encoded_strings import EncodedStrings
-from memoradb.core.temporal import Date, Duration, LocalDateTime, LocalTime, Time, at_instant
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_NS
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.datetimes import Date, Duration, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.memql.result import StatementResult, Summary
 from memoradb.result import Result
 from memoradb.storage.properties import dictionary

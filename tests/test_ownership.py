@@ -18,7 +18,7 @@ import pytest
 from msgspec import Struct, structs
 
 import memoradb
-from memoradb.core.spatial import Point
+from memoradb.core.scalars.spatial import Point
 from memoradb.core.values import Path
 from memoradb.database import Database, Transaction
 from memoradb.memory.embed import hashed

@@ -22,10 +22,10 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core import errors
-from memoradb.core.python_columns import python_column
-from memoradb.core.python_values import one_by_one
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant
-from memoradb.core.temporal_columns import KINDS, temporal_column
+from memoradb.core.columnar.python_columns import python_column
+from memoradb.core.scalars.python_values import one_by_one
+from memoradb.core.temporal.columns import KINDS, temporal_column
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, at_instant
 from memoradb.exchange.advice import Advice, Step
 from memoradb.memory import results
 from memoradb.memory.memory import OPERATIONS

@@ -12,8 +12,8 @@ from typing import NamedTuple
 import pytest
 
 import memoradb
-from memoradb.core import queueing
-from memoradb.core.queueing import FairSemaphore, WaitQueue
+from memoradb.core.concurrency import queueing
+from memoradb.core.concurrency.queueing import FairSemaphore, WaitQueue
 from memoradb.memory.embed import bert, models, statements
 from memoradb.server import models as server_models
 from memoradb.server.client.pool import Pool
@@ -82,7 +82,7 @@ PLAIN_SEMAPHORES = {
     "cluster/member.py": "refuses instead of waiting",
     "memory/embed/questions.py": "refuses instead of waiting",
     "sharing/door.py": "only one thread waits",
-    "core/queueing.py": "has a queue in front",
+    "core/concurrency/queueing.py": "has a queue in front",
 }
 
 
@@ -99,7 +99,7 @@ def nobody_is_absent(monkeypatch):
 
 @pytest.mark.gate
 def test_each_queue_is_tested_and_nobody_waits_at_a_plain_semaphore():
-    assert modules_with(r"\b(WaitQueue|FairSemaphore)\(") == {*QUEUES, "core/queueing.py"}
+    assert modules_with(r"\b(WaitQueue|FairSemaphore)\(") == {*QUEUES, "core/concurrency/queueing.py"}
     assert modules_with(r"\b(Bounded)?Semaphore\(") == set(PLAIN_SEMAPHORES)
 
 

@@ -9,10 +9,10 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MissingExtra
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.temporal_parse import parse_datetime
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.result import Record, Result, plain
 
 pyarrow = pytest.importorskip("pyarrow")

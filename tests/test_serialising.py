@@ -18,7 +18,7 @@ from fastapi.testclient import TestClient
 from msgspec import Struct
 
 import memoradb
-from memoradb.core.serializable import Serializable, SerializableStruct, for_json
+from memoradb.core.scalars.serializable import Serializable, SerializableStruct, for_json
 from memoradb.memory.memory import OPERATIONS
 from memoradb.remote.tables import Tables
 from memoradb.sync.api import Sync

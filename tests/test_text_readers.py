@@ -294,13 +294,13 @@ OWN_DECODING = re.compile(
     r"stdin\.(buffer|read)|click\.(open_file|File)\(|chardet|charset_normalizer|from_encoding"
 )
 MAY_DECODE = {
-    "core/text_files.py": "the one place",
+    "core/text/text_files.py": "the one place",
     "cli/text_input.py": "passes standard input to it",
     "bulk/files/blocks.py": "passes UTF-8 on without decoding it",
     "exchange/formats/mail.py": "a reader cannot save a mail again, so it has its own rule",
     "exchange/origin.py": "finds what earlier releases stored",
     "cli/shell.py": "a terminal",
-    "core/repository.py": "git's own files, which the hook reads",
+    "core/host/repository.py": "git's own files, which the hook reads",
     "core/patterns/process.py": "our own process",
     "server/readers/process.py": "our own process",
     "assistants/hook/background.py": "our own process",

@@ -9,11 +9,11 @@ import pytest
 
 import memoradb
 from memoradb.bucket.places import store_at
-from memoradb.core import calendar
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, CorruptionError
-from memoradb.core.machine import machine_zone
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.host.machine import machine_zone
+from memoradb.core.temporal import calendar
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.database import open_here
 from memoradb.memql.options import Options
 from memoradb.memql.session import QueryEngine

@@ -16,7 +16,7 @@ from time import monotonic
 import pytest
 
 import memoradb
-from memoradb.core.sections import catcher
+from memoradb.core.concurrency.sections import catcher
 from memoradb.server.config import ServerConfig
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.hook import OPTIONS, serving

@@ -3,7 +3,7 @@
 from contextlib import suppress
 from pathlib import Path
 
-from memoradb.core.codec import zstd
+from memoradb.core.encoding.codec import zstd
 
 FRAME = b"\x28\xb5\x2f\xfd"
 

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 import memoradb
 from bench.report import Row
 from memoradb.clients.reading.records import text_at
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import

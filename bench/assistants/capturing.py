@@ -26,7 +26,7 @@ import memoradb
 from bench.memory.run import sentences
 from bench.parts import SOURCE, compile_source
 from bench.report import Row
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.database import Database
 from memoradb.server.hook import ENVIRONMENT, NOTHING_SAID, OPTIONS, STORE
 from memoradb.server.hook.environment import capture_environment

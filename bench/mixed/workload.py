@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import FloatArray
+from memoradb.core.columnar.columns import FloatArray
 
 DIMENSIONS: Final = 128
 FRIENDS: Final = 10

@@ -30,8 +30,8 @@ from bench.report import ROUNDS, Row, publish
 from bench.retrieval.stores import copied, size_of
 from bench.turnover.run import private_mb
 from bench.users.run import messages
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
+from memoradb.core.temporal.calendar import DAY_NS
 
 MONTH_DAYS: Final = 30
 USER_DAYS: Final = 5

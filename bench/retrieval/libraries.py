@@ -9,7 +9,7 @@ import numpy as np
 
 from bench.manual.pages import Table
 from bench.report import Row, publish
-from memoradb.core.hnsw import Graph, Hnswlib, Settings, Usearch
+from memoradb.core.numeric.hnsw import Graph, Hnswlib, Settings, Usearch
 from memoradb.storage.vector.quantiser import Quantiser
 
 from .data import DIMENSIONS, embed, memories, questions

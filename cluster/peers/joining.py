@@ -22,8 +22,8 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.clock import monotonic
+from memoradb.core.encoding.keys import seal, unseal
 from memoradb.core.errors import AuthenticationError, ConnectionLost
-from memoradb.core.keys import seal, unseal
 from memoradb.server.peers.addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Purpose, dial
 from memoradb.server.peers.authority import Authority, fingerprint, is_founded_with
 from memoradb.server.peers.tls import Credentials, explain, trusting

@@ -15,8 +15,8 @@ from typing import Final
 
 import msgspec
 
+from memoradb.core.concurrency.forks import keep_from_children
 from memoradb.core.errors import ConsensusError, MemoraDBError
-from memoradb.core.forks import keep_from_children
 from memoradb.server.formats.answers import remote_error
 from memoradb.server.peers.addresses import PREAMBLE_BYTES, Purpose
 

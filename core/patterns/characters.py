@@ -12,8 +12,8 @@ from importlib import import_module
 from itertools import chain
 from typing import Final, TypeAlias
 
-from ..cancellation import check_cancelled
-from ..pieces import paced, spend
+from ..concurrency.cancellation import check_cancelled
+from ..concurrency.pieces import paced, spend
 
 Characters: TypeAlias = tuple[tuple[int, int], ...]
 """Ascending inclusive ranges that neither overlap nor touch."""

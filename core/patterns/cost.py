@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from ..pieces import paced
+from ..concurrency.pieces import paced
 
 _ENDLESS: Final = 1 << 40
 """Bounds saturate at this value."""

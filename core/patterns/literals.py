@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 from typing import Any, Final
 
-from ..pieces import paced
+from ..concurrency.pieces import paced
 
 _SEARCHES_MAX: Final = 6
 """Number of searches in bytes that take less time than decoding and matching a short string."""

@@ -19,9 +19,9 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import Any, Final
 
-from ..cancellation import check_cancelled
+from ..concurrency.cancellation import check_cancelled
+from ..concurrency.pieces import slices, spend
 from ..errors import ArgumentError
-from ..pieces import slices, spend
 from .characters import LINE_ENDS
 from .cost import backtracking, states
 from .literals import required_texts

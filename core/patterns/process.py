@@ -8,9 +8,9 @@ import sys
 from contextlib import suppress
 from typing import Final
 
-from ..allocation import memory_limit
-from ..cancellation import check_cancelled
-from ..pieces import text_pieces
+from ..concurrency.cancellation import check_cancelled
+from ..concurrency.pieces import text_pieces
+from ..scalars.allocation import memory_limit
 
 _MATCH, _NO_MATCH = 10, 11
 _PROGRAM: Final = f"""

@@ -14,7 +14,7 @@ from typing import Final, Literal
 
 from msgspec import Struct
 
-from ..pieces import spend
+from ..concurrency.pieces import spend
 from . import characters as sets
 from .characters import Characters
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
-from memoradb.core.temporal import Duration
+from memoradb.core.temporal.datetimes import Duration
 
 from ..strategies.drawing import Draw
 from .forum import LABELS, LINKS, TREE

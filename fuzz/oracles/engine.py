@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 import memoradb
-from memoradb.core.batch import Batch
 from memoradb.core.clock import ManualClock, SystemClock
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import MemoraDBError, TransactionError
 from memoradb.core.limits import QUERY_MEMORY_BYTES
 from memoradb.core.rng import SeededRandom

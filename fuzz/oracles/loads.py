@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from typing import Any, NamedTuple
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import ConstraintError, MemQLError
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Frame, Operator

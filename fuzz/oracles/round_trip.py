@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from memoradb.core.serde import decode, encode
+from memoradb.core.encoding.serde import decode, encode
 from memoradb.memql.syntax.parser import parse
 from memoradb.memql.syntax.printer import print_statement
 

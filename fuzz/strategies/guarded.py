@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import date
 from typing import Any, Final, NamedTuple
 
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 
 from .drawing import Draw
 from .graphs import GraphSpec

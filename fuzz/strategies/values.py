@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 from typing import Any, Final, TypeAlias
 
-from memoradb.core import temporal_build
-from memoradb.core.coercion import format_float
-from memoradb.core.spatial import Point, point_from_map
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.scalars.coercion import format_float
+from memoradb.core.scalars.spatial import Point, point_from_map
+from memoradb.core.temporal import build as temporal_build
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.parse import parse_datetime
 
 from .drawing import Draw
 

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.locks import SectionLock
 
 from ..response import Given
 from .question_log import COMPACTED, Asked, Known

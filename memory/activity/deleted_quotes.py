@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.erasure.deletions import note_of
 from memoradb.storage.view import Element
 

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import msgspec
 
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import StorageError
-from memoradb.core.locks import SectionLock
 from memoradb.core.spaces import ALL, NONE, Spaces, SpaceSet
 
 from ..text.secrets import without_secrets

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from memoradb.core.errors import ConfigurationError, StorageError
-from memoradb.core.own_store import own_store
+from memoradb.core.host.own_store import own_store
 from memoradb.storage.disk.vfs import Vfs
 
 

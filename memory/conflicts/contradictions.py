@@ -12,8 +12,8 @@ from functools import lru_cache
 from itertools import product, takewhile
 from typing import Any, Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..local_time import days_meant, has_passed
 from ..memo import memoized

@@ -16,7 +16,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.storage.text.analyzer import analyzer
 
 from ..graph.names import USER

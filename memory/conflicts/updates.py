@@ -14,7 +14,7 @@ from zlib import crc32
 
 from msgspec import Struct
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..graph.names import USER
 from ..memo import memoized

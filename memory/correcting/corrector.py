@@ -15,12 +15,12 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.folders import is_absolute, is_within
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import at_instant
+from memoradb.core.host.folders import is_absolute, is_within
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call

@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import at_instant
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.temporal.datetimes import at_instant
 
 from ..activity.conversations import TURN_NS_MAX
 from ..activity.question_log import Asked

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.pieces import slices
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.concurrency.pieces import slices
 from memoradb.storage.text.corpus import TERMS_A_STEP
 
 from ..selecting.corpus import Corpus

@@ -8,7 +8,7 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call

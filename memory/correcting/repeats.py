@@ -12,10 +12,10 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.array_sets import intersection_of, is_in
-from memoradb.core.arrays import distinct, stably_sorted
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.array_sets import intersection_of, is_in
+from memoradb.core.numeric.arrays import distinct, stably_sorted
 from memoradb.storage.view import Direction, Element
 
 from ..activity.question_log import Asked

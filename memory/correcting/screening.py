@@ -13,9 +13,9 @@ from weakref import ref
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.samples import untracked

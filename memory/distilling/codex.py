@@ -17,7 +17,7 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.core.model_marks import OPENING
+from memoradb.core.host.model_marks import OPENING
 
 from .commands import Ended, Runner
 from .failures import KeepsTools

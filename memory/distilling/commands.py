@@ -13,9 +13,9 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import IO, Final, NamedTuple
 
-from memoradb.core import model_marks
 from memoradb.core.clock import monotonic
-from memoradb.core.text_files import decode_leniently
+from memoradb.core.host import model_marks
+from memoradb.core.text.text_files import decode_leniently
 
 from ..text.secrets import without_secrets
 from .failures import NoAnswer, Unavailable

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..editing.stored_memory import StoredMemory

@@ -18,7 +18,7 @@ from urllib.error import URLError
 
 import msgspec
 
-from memoradb.core import model_marks
+from memoradb.core.host import model_marks
 
 from ..model_server import ModelServer, Response
 from .assistants import ask_without_tools

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping
 from textwrap import indent
 from typing import Any, Final
 
-from memoradb.core.model_marks import OPENING
+from memoradb.core.host.model_marks import OPENING
 
 from ..writing.lines import ASKING, END_OF_BATCH
 from .models import Prompt

@@ -9,9 +9,9 @@ from functools import partial
 from itertools import chain, zip_longest
 from typing import Any, Final, NamedTuple
 
-from memoradb.core.calendar import DAY_NS, SECOND_NS
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.calendar import DAY_NS, SECOND_NS
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..ids import first_id_at

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.queueing import FairSemaphore
-from memoradb.core.temporal import Date
+from memoradb.core.concurrency.queueing import FairSemaphore
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import Date
 
 from ..fields import Choice
 from ..local_time import local

@@ -9,9 +9,9 @@ import msgspec
 import numpy as np
 from msgspec import Raw, Struct
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DAY_NS, DateTime
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.datetimes import DAY_NS, DateTime
 from memoradb.storage.text.passages import passages
 from memoradb.storage.view import Direction, Element, GraphView, HopReader
 

@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.version import __version__
 from memoradb.storage.documents.index import DocumentIndex
 from memoradb.storage.documents.rules import Rules

@@ -13,11 +13,11 @@ import msgspec
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import monotonic
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.background.job import Policy
 from memoradb.storage.documents.values import Records
 from memoradb.storage.store.search_indexes import is_fulltext

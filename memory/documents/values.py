@@ -8,12 +8,12 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.calendar import SECOND_NS
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, StringColumn, TypedColumn
-from memoradb.core.columns import Kind as ColumnKind
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import DateTime
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.columnar.columns import BoolArray, Column, FloatArray, IntArray, StringColumn, TypedColumn
+from memoradb.core.columnar.columns import Kind as ColumnKind
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.change_keys import DECIDING

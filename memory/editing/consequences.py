@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from memoradb.core.pieces import paced
+from memoradb.core.concurrency.pieces import paced
 
 from ..activity.question_log import excerpt
 from ..call import Call

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..call import Call
 from ..inputs import Item

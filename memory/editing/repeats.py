@@ -14,9 +14,9 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.view import Element
 
 from ..call import Call

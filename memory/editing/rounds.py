@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.values import Element
 
 from ..call import Call

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value
 
 from ..call import Call

@@ -16,8 +16,8 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap64
 
-from memoradb.core.columns import IntArray
-from memoradb.core.temporal_columns import epoch_seconds
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.temporal.columns import epoch_seconds
 from memoradb.storage.view import Element, GraphView
 
 from ..model.conversation import Part

@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 from tokenizers import Tokenizer, Truncation
 
 from memoradb.core.clock import monotonic
-from memoradb.core.queueing import FairSemaphore
+from memoradb.core.concurrency.queueing import FairSemaphore
 
 from .embedder import Embedded
 from .patience import Patience

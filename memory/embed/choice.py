@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from memoradb.core.clock import monotonic
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.locks import SectionLock
 
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine

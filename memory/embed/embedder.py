@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias, runtime_checkabl
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ArgumentError, ConfigurationError, EmbedderUnavailable
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 

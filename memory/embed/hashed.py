@@ -18,8 +18,8 @@ from itertools import islice
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.pieces import spend
-from memoradb.core.strings import at_word_breaks
+from memoradb.core.concurrency.pieces import spend
+from memoradb.core.scalars.strings import at_word_breaks
 
 DIMENSIONS = 256
 _WORD = re.compile(r"[^\W_]+")

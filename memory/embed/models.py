@@ -19,9 +19,9 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.concurrency.queueing import FairSemaphore
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import extra_hint
-from memoradb.core.queueing import FairSemaphore
 
 from .choice import SHORT_NAMES, Choice
 from .embedder import Embedded, EmbeddingFunction, FunctionEmbedder, checked, checked_vectors, normalised

@@ -11,8 +11,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from .embedder import TEXT_MAX, Embedder, EmbeddingFunction, checked_vectors
 from .scale import Scale, scale_of

@@ -19,9 +19,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core import limits
-from memoradb.core.allocation import counted, require
-from memoradb.core.cache import Cache, LruPolicy
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, take_or_null
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, take_or_null
+from memoradb.core.columnar.vector_columns import float_lists
+from memoradb.core.concurrency.queueing import FairSemaphore
 from memoradb.core.errors import (
     ArgumentError,
     ConfigurationError,
@@ -30,10 +30,10 @@ from memoradb.core.errors import (
     MemoraDBError,
     TypeMismatch,
 )
-from memoradb.core.queueing import FairSemaphore
+from memoradb.core.ram.cache import Cache, LruPolicy
+from memoradb.core.scalars.allocation import counted, require
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import float_lists
 from memoradb.memql.notifications import NotificationKind
 
 from .choice import WANTED, Chosen

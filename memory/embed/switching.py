@@ -13,8 +13,8 @@ import threading
 import msgspec
 import numpy as np
 
-from memoradb.core.columns import ConstantColumn
-from memoradb.core.packed_vectors import Packed
+from memoradb.core.columnar.columns import ConstantColumn
+from memoradb.core.encoding.packed_vectors import Packed
 from memoradb.storage.view import Element
 
 from .backlog import live_slots

@@ -17,11 +17,11 @@ import numpy as np
 from pyroaring import BitMap64
 
 from memoradb.core.clock import monotonic
-from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
+from memoradb.core.columnar.columns import BoolArray, ConstantColumn, IntArray
+from memoradb.core.columnar.vector_columns import VectorColumn, matrix_of, vector_column
+from memoradb.core.encoding.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.errors import ConsensusError, HistoryUnavailable, WriteConflict
-from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.retry import service_pause_seconds
-from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
 from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element, GraphView
 

@@ -9,7 +9,7 @@ from unicodedata import normalize
 
 from pyroaring import BitMap64
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..graph.erased import Mark
 from ..graph.facts import KEY_PREFIX

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from pyroaring import BitMap64
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..call import Call
 from ..schema import REQUIRED

@@ -15,9 +15,9 @@ from typing import Any, Final
 
 from pyroaring import BitMap64
 
-from memoradb.core.columns import ConstantColumn, TypedColumn
-from memoradb.core.pieces import checked
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.columns import ConstantColumn, TypedColumn
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.memql.past import History
 
 from ..call import Call

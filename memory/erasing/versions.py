@@ -18,10 +18,10 @@ from typing import Any, Final, NamedTuple, TypeAlias, cast
 import numpy as np
 from pyroaring import BitMap, BitMap64
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.numeric.arrays import distinct
 from memoradb.memql.past import Commit, History
 from memoradb.storage.changeset import Changeset, NewNodes, SetProperties
 from memoradb.storage.erasure.receipts import erasures, ids_of

@@ -12,7 +12,7 @@ from typing import Final
 from unicodedata import normalize
 from zlib import crc32
 
-from memoradb.core.calendar import SECOND_NS
+from memoradb.core.temporal.calendar import SECOND_NS
 
 from ..model.typed import LIST_ITEM
 from ..text.whole_words import Words

@@ -20,8 +20,8 @@ from typing import Any, Final, TypeAlias, cast
 
 import msgspec
 
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 from memoradb.core.values import Value
 
 from ..call import Call

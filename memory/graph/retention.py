@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 import msgspec
 from msgspec import Struct
 
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock_jumps import Reading
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.history.setbacks import READING_US, recorded
 
 from ..model.conversation import is_message, role_of

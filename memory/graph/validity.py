@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable
 from functools import cache, partial
 from typing import Any, Final
 
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..local_time import has_passed, is_announced

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import difference_of, is_in
-from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.numeric.array_sets import difference_of, is_in
 from memoradb.core.origin import Origin
+from memoradb.core.ram.cache import Cache, LruPolicy
 from memoradb.memql.changes import seen_changes
 from memoradb.storage.view import ERASURES, EXPUNGED, Element, GraphView
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Any, Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError
 from memoradb.memql.past import Commit, History
 from memoradb.storage.changeset import Changeset

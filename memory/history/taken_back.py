@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
 from memoradb.memql.changes import changes_of
 from memoradb.memql.procedures.history import past_of
 from memoradb.storage.view import Element

@@ -15,9 +15,9 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
 from memoradb.core.values import Value
 from memoradb.memql.changes import changes_of
 from memoradb.memql.past import Commit

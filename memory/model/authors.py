@@ -24,8 +24,8 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import BoolArray, IntArray, StringColumn
-from memoradb.core.person import Person, this_person
+from memoradb.core.columnar.columns import BoolArray, IntArray, StringColumn
+from memoradb.core.host.person import Person, this_person
 from memoradb.storage.view import Direction, Element, GraphView
 
 from .restrictions import BASED_ON, have, have_value, neighbours

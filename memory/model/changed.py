@@ -10,8 +10,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.temporal import DateTime
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import Element
 

@@ -12,7 +12,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 BASE: Final = 0x9E3779B5
 """Part of the stored format. It is odd, and so has an inverse."""

@@ -13,8 +13,8 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import WITHHELD, SpaceSet
 from memoradb.core.values import Value
 from memoradb.storage.graph.bitmaps import below, bitmap_of

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Final, TypeAlias, TypedDict, TypeVar, cast, g
 
 import msgspec
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..fields import plain
 from ..schema import Grade, MemoryType, Relation, Role, Source

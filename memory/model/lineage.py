@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, GraphView
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..text.secrets import masked, without_repeats
 from .fields import Use, named

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..text.normalising import fold
 from .conversation import Kind

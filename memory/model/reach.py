@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from memoradb.core.folders import is_absolute, path_from_home
-from memoradb.core.repository import home_folder
+from memoradb.core.host.folders import is_absolute, path_from_home
+from memoradb.core.host.repository import home_folder
 
 if TYPE_CHECKING:
     from memoradb.storage.view import GraphView

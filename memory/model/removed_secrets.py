@@ -9,8 +9,8 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.pieces import slices
+from memoradb.core.concurrency.pieces import slices
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import SPACE, SpaceSet
 from memoradb.core.values import Value
 from memoradb.storage.graph.bitmaps import bitmap_of

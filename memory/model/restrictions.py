@@ -7,8 +7,8 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray, StringColumn
+from memoradb.core.columnar.columns import BoolArray, IntArray, StringColumn
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import SPACE, WITHHELD
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.text.links import newest_neighbours

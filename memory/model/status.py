@@ -16,7 +16,7 @@ from ..local_time import has_passed
 from ..schema import CURRENT
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import BoolArray, IntArray
+    from memoradb.core.columnar.columns import BoolArray, IntArray
     from memoradb.storage.view import GraphView
 
     from ..call import Call
@@ -97,8 +97,8 @@ def may_lapse(view: GraphView) -> bool:
 
 def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     """Return a mask of the memories that have lapsed if their stored status is current."""
-    from memoradb.core.array_sets import is_in
-    from memoradb.core.arrays import distinct
+    from memoradb.core.numeric.array_sets import is_in
+    from memoradb.core.numeric.arrays import distinct
 
     from ..provenance.staleness import have_passed
 

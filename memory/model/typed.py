@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..memo import memoized
 from .prompt import PASTED, read_prompt

@@ -19,7 +19,7 @@ from memoradb.core.values import Element
 from .deleted import DENIED
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import BoolArray, IntArray
+    from memoradb.core.columnar.columns import BoolArray, IntArray
     from memoradb.storage.view import GraphView
 
     from ..call import Call

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 from ..activity.question_log import Asked, excerpt
 from ..activity.sessions import RecordedSession, sessions_of

@@ -8,7 +8,7 @@ import msgspec
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, ConfigurationError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..distilling.settings import ASKED, MODEL, Imposition, Settings, Task, Usage, settings_of

@@ -9,9 +9,9 @@ from unicodedata import combining, normalize
 from msgspec import Struct
 
 from memoradb.core.caller import Action
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 from ..call import Call
 from ..fields import Choice

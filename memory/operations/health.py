@@ -6,9 +6,9 @@ from typing import Annotated, Final
 
 import msgspec
 
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.hook_folder import CAPTURED_AT, PROBE_BYTES, HookFolder
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.host.hook_folder import CAPTURED_AT, PROBE_BYTES, HookFolder
+from memoradb.core.temporal.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 from memoradb.memql.procedures.history import past_of
 from memoradb.storage.background.job import Job
 from memoradb.storage.engine import Engine

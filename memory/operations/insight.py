@@ -8,8 +8,8 @@ from typing import Annotated, Any, Final, Unpack
 
 import msgspec
 
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import Date, DateTime, at_instant
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.temporal.datetimes import Date, DateTime, at_instant
 
 from ..call import Call
 from ..fields import Choice

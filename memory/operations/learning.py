@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final
 
-from memoradb.core.calendar import SECOND_NS
+from memoradb.core.temporal.calendar import SECOND_NS
 
 from ..call import Call
 from ..graph.projects import meant_project, present_names

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DAY_NS, DateTime, at_instant
+from memoradb.core.temporal.datetimes import DAY_NS, DateTime, at_instant
 
 from ..call import Call
 from ..editing.changes import set_end

@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, Unpack
 
 from msgspec import Struct
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..fields import Choice

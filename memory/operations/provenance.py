@@ -9,7 +9,7 @@ from typing import Annotated
 
 from msgspec import Struct
 
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 from ..call import Call
 from ..graph.spaces import Further, Searched, searched

@@ -9,10 +9,10 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked, paced
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.pieces import checked, paced
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.view import Direction, Element
 
 from ..activity.question_log import excerpt

@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 from ..activity.question_log import ITEMS_MAX, OFF, TOOL_CALL, Asked, QuestionLog, VisibleQuestions, excerpt
 from ..activity.sessions import sessions_of

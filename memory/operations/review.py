@@ -15,9 +15,9 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from memoradb.core.caller import Action
+from memoradb.core.concurrency.pieces import checked, paced
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked, paced
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.core.values import Element
 
 from ..call import Call

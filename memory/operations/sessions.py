@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..editing.forgetting import forget_all

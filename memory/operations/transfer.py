@@ -222,7 +222,7 @@ def omissions(
     """Find what an export leaves out because it was not to be kept."""
     from pyroaring import BitMap
 
-    from memoradb.core.arrays import slots_of
+    from memoradb.core.numeric.arrays import slots_of
     from memoradb.core.values import Element
 
     from ..retention.deleting import left_to_dependants

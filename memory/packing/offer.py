@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.temporal import DateTime
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..activity.conversations import Composed, Conversation
 from ..call import Call

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import spend
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import spend
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.storage.view import Direction, Element
 
 from ..cache import Arrays, Cache

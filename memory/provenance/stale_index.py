@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element
 

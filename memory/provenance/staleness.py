@@ -19,11 +19,11 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import SECOND_NS, DateTime, at_instant
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.datetimes import SECOND_NS, DateTime, at_instant
 from memoradb.storage.view import Element
 
 from ..cache import stamp_of

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
 
 from ..cache import stamp_of
 from ..call import Call

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Direction
 
 from ..model.restrictions import have

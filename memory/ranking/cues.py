@@ -11,9 +11,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.text.corpus import K1, Postings, idf
 from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, IndexDefinition, IndexKind

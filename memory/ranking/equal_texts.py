@@ -12,9 +12,9 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in, union_of
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in, union_of
+from memoradb.core.numeric.arrays import distinct
 
 from ..selecting.corpus import Corpus, among, sessions_of
 from ..selecting.filters import Filter, passing

@@ -11,8 +11,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import FloatArray
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.columnar.columns import FloatArray
+from memoradb.core.temporal.datetimes import DAY_NS
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call

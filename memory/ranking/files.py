@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, GraphView

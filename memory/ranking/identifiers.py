@@ -13,9 +13,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.storage.text.tokens import fold, tokens
 
 from ..selecting.corpus import Corpus, among

@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import run_starts
 
 from ..selecting.corpus import Corpus
 

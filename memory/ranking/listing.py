@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.storage.text.analyzer import analyzer
 
 from ..model.restrictions import have_value

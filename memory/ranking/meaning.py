@@ -14,10 +14,10 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.vector_columns import matrix_of
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.vector_columns import matrix_of
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import distinct
 from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition

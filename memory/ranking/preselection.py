@@ -7,9 +7,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import largest, run_starts
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.numeric.array_sets import union_of
+from memoradb.core.numeric.arrays import largest, run_starts
 from memoradb.storage.text.scoring import Scorer, best_owners
 
 from ..selecting.filters import Filter, passing

@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import product
 from typing import Final, NamedTuple
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..conflicts.contradictions import NEGATION
 from ..conflicts.outlines import outline_of

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.arrays import largest
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.numeric.arrays import largest
 
 from ..selecting.corpus import Corpus
 

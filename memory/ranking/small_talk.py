@@ -19,7 +19,7 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.pieces import slices
+from memoradb.core.concurrency.pieces import slices
 from memoradb.storage.text.analysis import Analyzer
 
 from ..memo import memoized

@@ -14,14 +14,14 @@ from typing import Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, run_starts
-from memoradb.core.calendar import DAY_SECONDS
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
-from memoradb.core.pieces import checked, paced
-from memoradb.core.temporal import DateTime
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
-from memoradb.core.zones import offsets_at_instants
+from memoradb.core.columnar.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, paced
+from memoradb.core.numeric.arrays import distinct, run_starts
+from memoradb.core.temporal.calendar import DAY_SECONDS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.datetimes import DateTime
+from memoradb.core.temporal.zones import offsets_at_instants
 from memoradb.storage.view import Element
 
 from ..cache import Cache

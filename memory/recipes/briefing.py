@@ -11,7 +11,7 @@ from operator import attrgetter
 from textwrap import indent
 from typing import Final, NamedTuple
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from ..activity.conversations import Composed
 from ..local_time import local

@@ -14,8 +14,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 

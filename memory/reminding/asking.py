@@ -14,8 +14,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.temporal.datetimes import DAY_NS
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call

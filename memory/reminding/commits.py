@@ -11,9 +11,9 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 
 from ..packing.offer import Offer
 from ..packing.parts import lines_of

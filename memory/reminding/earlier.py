@@ -10,10 +10,10 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.repository import SHARED_BRANCHES
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.host.repository import SHARED_BRANCHES
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Element
 
 from ..correcting.corrector import slot_of

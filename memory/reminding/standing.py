@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.view import Direction, Element
 
 from ..conflicts.updates import statement_of

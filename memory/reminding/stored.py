@@ -9,8 +9,8 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.array_sets import is_in
 
 from ..call import Call
 from ..correcting.corrector import slot_of

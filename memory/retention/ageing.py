@@ -8,11 +8,11 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import LocalDateTime, at_zone
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import LocalDateTime, at_zone
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call

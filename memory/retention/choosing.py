@@ -10,11 +10,11 @@ from typing import Final, NamedTuple
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import paced, slices
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.concurrency.pieces import paced, slices
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import Spaces
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, Element
 

@@ -8,9 +8,9 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
-from memoradb.core.temporal import DateTime
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, Element, GraphView
 

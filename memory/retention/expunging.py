@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_NS
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.storage.view import EXPUNGED
 
 from ..graph.retention import rules_in

@@ -6,8 +6,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from memoradb.core.errors import ArgumentError, ConfigurationError, HistoryUnavailable
-from memoradb.core.periods import DAY_US, UNITS_HINT
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
+from memoradb.core.text.periods import DAY_US, UNITS_HINT
 from memoradb.storage.checkpoint.retention import STORED, Retention, stored_form, stored_setting
 
 if TYPE_CHECKING:

@@ -13,9 +13,9 @@ from typing import NamedTuple
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call

@@ -15,12 +15,12 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConsensusError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.origin import Origin
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.storage.background.job import Policy
@@ -32,7 +32,7 @@ from ..upgrading import missing
 from .expunging import expunge, has_unexpunged
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import IntArray
+    from memoradb.core.columnar.columns import IntArray
 
     from ..state import State
 

@@ -13,12 +13,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import ArgumentError
-from memoradb.core.git import PROMPT_SECONDS
-from memoradb.core.git_history import History, Tip, read_history, read_tip
-from memoradb.core.repository import place_of
-from memoradb.core.temporal import DateTime
+from memoradb.core.host.git import PROMPT_SECONDS
+from memoradb.core.host.git_history import History, Tip, read_history, read_tip
+from memoradb.core.host.repository import place_of
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..graph.metadata import fields_of

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from math import fsum, log1p
 from typing import Final
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..call import Call
 from ..schema import CURRENT

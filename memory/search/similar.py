@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
 
-from memoradb.core.pieces import checked, slices
+from memoradb.core.concurrency.pieces import checked, slices
 from memoradb.core.values import Element
 
 from ..embed.choice import questions_of

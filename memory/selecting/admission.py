@@ -7,7 +7,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 
 from ..call import Call
 from ..model.access import Audience

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple
 from msgspec import Struct
 
 from memoradb.core.lazy_modules import LazyModule
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..fields import to_value

@@ -7,8 +7,8 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..call import Call
 from ..model.status import would_lapse

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder

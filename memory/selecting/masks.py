@@ -8,10 +8,10 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.temporal import DateTime
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.view import Element
 
 from ..documents.values import levels

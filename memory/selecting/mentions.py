@@ -9,8 +9,8 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 

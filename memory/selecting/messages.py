@@ -13,9 +13,9 @@ from typing import Final, NamedTuple, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Direction, GraphView
 
 from ..call import Call

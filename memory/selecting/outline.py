@@ -7,10 +7,10 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.temporal import at_instant
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.storage.view import Element
 
 from ..activity.conversations import Conversations

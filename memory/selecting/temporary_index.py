@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import ListColumn
-from memoradb.core.pieces import checked, paced, slices
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.concurrency.pieces import checked, paced, slices
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.values import Value
 from memoradb.storage.text.fulltext import FulltextIndex
 from memoradb.storage.view import Element, GraphView, IndexDefinition

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
 
 from ..cache import stamp_of
 from ..call import Call

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.repository import Place
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.host.repository import Place
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.view import Element
 
 from ..call import Call

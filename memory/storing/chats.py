@@ -16,10 +16,10 @@ from hashlib import blake2b
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
-from memoradb.core.calendar import SECOND_NS
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..graph.erased import Erased, in_log, source_of

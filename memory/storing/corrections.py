@@ -12,7 +12,7 @@ from typing import Any, Final, cast
 
 from msgspec.structs import replace
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..call import Call
 from ..correcting.claims import terms_in

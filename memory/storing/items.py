@@ -12,11 +12,11 @@ from typing import Annotated, Any, Final, NamedTuple, TypeAlias, cast
 
 from msgspec import field
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.garbage import collection_deferred
 from memoradb.core.limits import ORIGIN_TEXT_MAX
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.ram.garbage import collection_deferred
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value
 
 from ..call import Call

@@ -13,7 +13,7 @@ from hashlib import blake2b
 from itertools import product
 from typing import Any, Final
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value
 
 from ..local_time import days_meant
@@ -63,7 +63,7 @@ def _inputs(memory: Mapping[str, Any], times: Iterable[str]) -> dict[str, Any]:
 
 
 def _hashes(item: Mapping[str, Any], text: str) -> list[str]:
-    from memoradb.core.serde import encode  # imported lazily: it loads NumPy
+    from memoradb.core.encoding.serde import encode  # imported lazily: it loads NumPy
 
     instants = [time.utc_ns() if isinstance(time := item.get(name), DateTime) else None for name in TIMES]
     said: list[Value] = [(item.get("speaker") or "").lower(), item.get("space")]

@@ -15,8 +15,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from hashlib import blake2b
 from typing import Any, Final, TypeAlias
 
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.core.values import Value
 
 from ..call import Call

@@ -9,10 +9,10 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.encoding.serde import encode
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.pieces import checked
-from memoradb.core.serde import encode
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.erasure.reused import ErasedIds
 from memoradb.storage.view import Element, GraphView

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView

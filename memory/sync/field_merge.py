@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 from zlib import crc32
 
-from memoradb.core.serde import decode
+from memoradb.core.encoding.serde import decode
 
 from ..graph.metadata import fields_of
 from .records import METADATA, Entry, Record, entries

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.erasure import receipts
 
 from ..call import Call

@@ -14,9 +14,9 @@ from typing import Any, Final, NamedTuple
 import msgspec
 import numpy as np
 
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked, slices
-from memoradb.core.serde import decode, encode
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked, slices
+from memoradb.core.encoding.serde import decode, encode
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call

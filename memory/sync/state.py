@@ -8,7 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.person import Person
+from memoradb.core.host.person import Person
 from memoradb.core.values import Value
 
 from ..call import Call

@@ -11,7 +11,7 @@ import re
 from calendar import isleap
 from typing import Final, NamedTuple
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .date_words import WEEKDAYS
 from .dates import READ_MAX, date_of, day_of, mentions

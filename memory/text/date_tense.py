@@ -10,7 +10,7 @@ import re
 from enum import Enum
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 IRREGULAR_PAST: Final = (
     "was|were|did|had|ate|became|began|blew|bought|broke|brought|built|burnt|came|caught|chose|dealt|drank|drew|drove"

@@ -24,7 +24,7 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import Final, NamedTuple, TypeAlias
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .date_tense import Tense, sentence_around, tense_at
 from .date_words import WEEKDAYS, translated

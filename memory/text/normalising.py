@@ -18,7 +18,7 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 FOLDED_MAX: Final = 20_000
 """Maximum characters to normalise. Longer texts are documents, and are compared exactly."""

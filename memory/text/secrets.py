@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection
 from typing import Annotated, Any, Final, NamedTuple
 from urllib.parse import quote, unquote
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from ..memo import memoized
 

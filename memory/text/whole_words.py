@@ -10,7 +10,7 @@ from itertools import accumulate
 from typing import Final
 from unicodedata import category, normalize
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 _UNDIVIDED: Final = lazy_pattern(
     "["

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.columns import BoolArray, FloatArray
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.columnar.columns import BoolArray, FloatArray
+from memoradb.core.temporal.datetimes import DAY_NS
 
 from ..correcting.corrector import slot_of
 from ..embed.choice import questions_of

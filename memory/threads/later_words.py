@@ -14,9 +14,9 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.temporal.datetimes import DAY_NS
 from memoradb.storage.view import Element
 
 from ..call import Call

@@ -16,9 +16,9 @@ from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import slices
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.concurrency.pieces import slices
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.storage.text.analysis import Analyzer
 from memoradb.storage.text.corpus import K1, TERMS_A_STEP, B, Postings
 from memoradb.storage.text.scoring import LOOKED_UP_CELLS, highest

@@ -13,8 +13,8 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.temporal import DAY_NS, DateTime
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.temporal.datetimes import DAY_NS, DateTime
 from memoradb.storage.view import Element
 
 from ..cache import Cache

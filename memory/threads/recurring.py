@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Element
 
 from ..model.conversation import Author, Kind

@@ -20,8 +20,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import FloatArray
+from memoradb.core.columnar.columns import FloatArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.text.tokens import tokens
 
 from ..conflicts.updates import FACT_CHARACTERS_MAX, is_worded_as_fact

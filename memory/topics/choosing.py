@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.pieces import paced
+from memoradb.core.concurrency.pieces import paced
 
 from . import ranking
 from .members import Members, plurals, topic_key

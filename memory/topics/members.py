@@ -15,10 +15,10 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked, paced, slices
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, paced, slices
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.memql.kernels.grouping import group_rows, rows_by_code
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.text.analysis import is_unspaced

@@ -15,10 +15,10 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, run_starts, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked, paced
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, paced
+from memoradb.core.numeric.arrays import distinct, run_starts, slots_of
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Element
 

@@ -8,9 +8,9 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray
-from memoradb.core.temporal_columns import epoch_seconds
+from memoradb.core.columnar.columns import BoolArray
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.columns import epoch_seconds
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Direction, Element
 

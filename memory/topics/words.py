@@ -12,8 +12,8 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.pieces import checked, paced
+from memoradb.core.concurrency.pieces import checked, paced
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.text.analysis import TokenCache, is_unspaced
 from memoradb.storage.text.stop_words import STOP_LISTS
 from memoradb.storage.text.unspaced import UNSPACED, grams, topic_grams

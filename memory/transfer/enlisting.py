@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from memoradb.core.errors import Cancelled
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..graph.membership import LABEL, entries_of, entry_of, is_removed, located_in, source_in

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import SpaceSet
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Direction, Element, GraphView

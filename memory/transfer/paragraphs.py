@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..call import Call
 from ..editing.changes import link_all_names

@@ -26,8 +26,8 @@ from typing import Any, Final, TypeAlias
 from msgspec import DecodeError, Struct, field
 from msgspec.json import Decoder
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.pieces import checked
 
 from ..call import Call
 from ..graph.facts import GRAPH_PREFIX

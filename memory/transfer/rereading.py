@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from memoradb.core.temporal import LocalDateTime, at_zone
+from memoradb.core.temporal.datetimes import LocalDateTime, at_zone
 
 from ..call import Call
 from ..editing.changes import link_names

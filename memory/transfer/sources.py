@@ -16,9 +16,9 @@ from urllib.parse import unquote
 
 from msgspec import Struct
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError, EntityNotFound
-from memoradb.core.pieces import checked
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..graph.facts import GRAPH_PREFIX, KEY_PREFIX

@@ -15,10 +15,10 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.history import History
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.links import newest_neighbours

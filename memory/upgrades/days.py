@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 
 from ..call import Call
 from ..local_time import local, refers_to

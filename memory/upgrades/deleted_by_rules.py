@@ -13,7 +13,7 @@ import numpy as np
 from ..model.deleted import deleted_by
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import IntArray
+    from memoradb.core.columnar.columns import IntArray
     from memoradb.storage.history import History
 
     from ..call import Call

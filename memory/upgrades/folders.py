@@ -10,9 +10,9 @@ from collections.abc import Collection
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.folders import is_absolute, is_within
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.host.folders import is_absolute, is_within
+from memoradb.core.numeric.array_sets import is_in
 
 from ..selecting.corpus import Corpus, sessions_of
 

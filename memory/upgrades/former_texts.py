@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.view import Element
 
 from ..call import Call

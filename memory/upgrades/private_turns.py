@@ -17,11 +17,11 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.temporal import DateTime
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.storage.view import Element, GraphView
 
 from ..cache import Arrays, Cache

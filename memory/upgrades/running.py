@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from memoradb.core.arrays import slots_of
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConsensusError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure

@@ -26,9 +26,9 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.printable import printable
-from memoradb.core.temporal import Date, DateTime
+from memoradb.core.temporal.datetimes import Date, DateTime
+from memoradb.core.text.lazy_patterns import lazy_pattern
+from memoradb.core.text.printable import printable
 
 from ..memo import memoized
 from ..model.conversation import FOREIGN_SOURCES, assistant_of

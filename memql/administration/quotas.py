@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from msgspec import Struct, structs
 
-from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.errors import ArgumentError
+from memoradb.core.text.byte_sizes import parse_byte_size
 
 EACH: Final = "*"
 """The name of the quota that holds for each database or user, where its own is silent."""

@@ -11,7 +11,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
-from memoradb.core.periods import UNITS_HINT, parse_period_us
+from memoradb.core.text.periods import UNITS_HINT, parse_period_us
 
 if TYPE_CHECKING:
     from argon2 import PasswordHasher

@@ -16,7 +16,7 @@ import msgspec
 from memoradb.core.caller import Action, Caller, refusal
 from memoradb.core.errors import ArgumentError, ConfigurationError, DatabaseNotFound, OutcomeUnknown
 from memoradb.core.spaces import restriction
-from memoradb.core.temporal import from_python
+from memoradb.core.temporal.datetimes import from_python
 from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
 from memoradb.storage.view import Counters

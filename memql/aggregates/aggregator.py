@@ -12,9 +12,9 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.columnar.weights import exact
 from memoradb.core.values import INTEGER_MAX
-from memoradb.core.weights import exact
 
 Part = tuple["IntArray | None", Column, "IntArray | None"]
 

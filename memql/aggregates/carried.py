@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.arrays import first_places
-from memoradb.core.columns import Column, IntArray, ListColumn, lift_column, take_or_null
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, lift_column, take_or_null
+from memoradb.core.numeric.arrays import first_places
 
 from .aggregator import Aggregator, grown
 from .pieces import Pieces

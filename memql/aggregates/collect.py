@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.arrays import all_true, run_starts, stably_sorted
-from memoradb.core.columns import Column, IntArray, ListColumn, RaggedColumn
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, RaggedColumn
+from memoradb.core.numeric.arrays import all_true, run_starts, stably_sorted
 
 from .aggregator import Aggregator, grown, present
 from .pieces import Pieces

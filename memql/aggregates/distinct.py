@@ -7,10 +7,10 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import extremes
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, concat
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, concat
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN
+from memoradb.core.numeric.arrays import extremes
 
 from ..kernels.group_numbers import GroupNumbers
 from ..kernels.grouping import dense_room

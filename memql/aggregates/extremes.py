@@ -9,10 +9,10 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.allocation import memory_limit
-from memoradb.core.arrays import is_ascending
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift, lift_column
-from memoradb.core.footprint import weighed
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn, lift, lift_column
+from memoradb.core.numeric.arrays import is_ascending
+from memoradb.core.ram.footprint import weighed
+from memoradb.core.scalars.allocation import memory_limit
 from memoradb.core.semantics import order_key
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 

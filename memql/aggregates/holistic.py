@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from memoradb.core.columns import Column, IntArray, lift
-from memoradb.core.footprint import items_bytes
-from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
+from memoradb.core.columnar.columns import Column, IntArray, lift
+from memoradb.core.ram.footprint import items_bytes
+from memoradb.core.ram.garbage import FREED_AT_ONCE, free_unshared
 from memoradb.core.values import Value
 
 from ..functions.aggregate import Finish

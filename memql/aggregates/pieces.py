@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.columns import REPEATED_ROWS_MIN, Column, concat
-from memoradb.core.footprint import column_bytes
+from memoradb.core.columnar.columns import REPEATED_ROWS_MIN, Column, concat
+from memoradb.core.ram.footprint import column_bytes
 
 SHORT_PIECES_MAX: Final = 16
 """The number of short pieces in a row that are joined, since each takes more memory than its values."""

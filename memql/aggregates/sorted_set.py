@@ -6,9 +6,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import distinct
 
 STEP_KEYS: Final = 1 << 18
 """Keys that are sorted between two checks for cancellation, which takes a few milliseconds."""

@@ -15,10 +15,19 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import all_true, run_starts, stably_sorted
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, RaggedColumn, TypedColumn, lift, lift_column
+from memoradb.core.columnar.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    RaggedColumn,
+    TypedColumn,
+    lift,
+    lift_column,
+)
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.limits import SORT_RUN_ROWS
-from memoradb.core.pieces import checked
+from memoradb.core.numeric.arrays import all_true, run_starts, stably_sorted
 
 from ..functions.aggregate import Finish
 from .aggregator import Aggregator, grown

@@ -6,12 +6,12 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arithmetic import add, checked
-from memoradb.core.arrays import long_runs
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, lift
-from memoradb.core.duration import Duration
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, lift
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
+from memoradb.core.numeric.arrays import long_runs
+from memoradb.core.scalars.arithmetic import add, checked
 from memoradb.core.semantics import type_name
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
 from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present, total_rows

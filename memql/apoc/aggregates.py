@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import reduce
 from typing import Final
 
-from memoradb.core import arithmetic
-from memoradb.core.coercion import format_float
-from memoradb.core.pieces import paced
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.scalars import arithmetic
+from memoradb.core.scalars.coercion import format_float
 from memoradb.core.semantics import order_key
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 

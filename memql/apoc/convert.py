@@ -9,16 +9,16 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from memoradb.core import limits
-from memoradb.core.allocation import check_list_length, require
 from memoradb.core.caller import Action
-from memoradb.core.coercion import to_string
+from memoradb.core.concurrency.pieces import paced, spend
 from memoradb.core.errors import ArgumentError, LimitError
-from memoradb.core.pieces import paced, spend
+from memoradb.core.scalars.allocation import check_list_length, require
+from memoradb.core.scalars.coercion import to_string
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import in_list
-from memoradb.core.spatial import Point
-from memoradb.core.text_files import decode
+from memoradb.core.text.text_files import decode
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
-from memoradb.core.vectors import Vector
 
 from ..exec.runtime.context import Context
 from ..exec.runtime.materialise import value_of

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from itertools import pairwise
 from uuid import UUID
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ArgumentError
 from memoradb.core.rng import uuid4
 from memoradb.core.values import NodeRef, RelationshipRef, Value

@@ -5,10 +5,19 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final
 
-from memoradb.core.arithmetic import checked
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant, format_offset
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.scalars.arithmetic import checked
+from memoradb.core.temporal.datetimes import (
+    Date,
+    DateTime,
+    Duration,
+    LocalDateTime,
+    LocalTime,
+    Time,
+    at_instant,
+    format_offset,
+)
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.core.values import Value
 
 from ..functions.date_patterns import local_time, parse, read, write, zone_named

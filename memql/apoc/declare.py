@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeVar
 
 from memoradb.core.caller import Action
-from memoradb.core.coercion import to_integer
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.pieces import paced
+from memoradb.core.scalars.coercion import to_integer
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Path, Value
 

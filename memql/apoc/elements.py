@@ -9,11 +9,11 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.pieces import paced
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Direction, Element
 

@@ -9,12 +9,12 @@ from collections.abc import Callable, Iterator
 from itertools import accumulate, combinations, groupby
 from typing import Any
 
-from memoradb.core import arithmetic
-from memoradb.core.allocation import joined_list, new_list
-from memoradb.core.duration import Duration
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import paced
+from memoradb.core.scalars import arithmetic
+from memoradb.core.scalars.allocation import joined_list, new_list
 from memoradb.core.semantics import equivalence_key, less, order_key
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import INTEGER_MAX, Value
 
 from ..exec.runtime.context import Context

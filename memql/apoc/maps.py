@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from memoradb.core import limits
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import paced
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import NodeRef, Value
 

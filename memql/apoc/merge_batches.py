@@ -14,7 +14,7 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import Column, ListColumn, node_column, relationship_column
+from memoradb.core.columnar.columns import Column, ListColumn, node_column, relationship_column
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, Value
 from memoradb.storage.view import Element

@@ -9,10 +9,10 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 from memoradb.storage.graph.bitmaps import bitmap_of

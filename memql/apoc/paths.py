@@ -10,9 +10,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import BoolArray, IntArray, Kind, TypedColumn
+from memoradb.core.columnar.columns import BoolArray, IntArray, Kind, TypedColumn
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.array_sets import difference_of
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 

@@ -8,8 +8,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from memoradb.core.caller import Action
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import paced
 from memoradb.core.semantics import in_list, matches
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Direction, Element, IndexDefinition

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, MemQLError
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters

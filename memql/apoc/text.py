@@ -16,14 +16,14 @@ from urllib.parse import quote_plus, unquote_plus
 
 import regex
 
-from memoradb.core.allocation import SHORT_TEXT, counted, new_list, require
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.coercion import to_string
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import paced, spend, text_pieces
 from memoradb.core.errors import ArgumentError, ProcedureError
 from memoradb.core.limits import STRING_LENGTH_MAX
 from memoradb.core.patterns.pattern import compile_pattern
-from memoradb.core.pieces import paced, spend, text_pieces
-from memoradb.core.temporal import DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.scalars.allocation import SHORT_TEXT, counted, new_list, require
+from memoradb.core.scalars.coercion import to_string
+from memoradb.core.temporal.datetimes import DateTime, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
 
 from ..exec.runtime.context import Context

@@ -7,8 +7,8 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core import limits
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError, LimitError
-from memoradb.core.pieces import paced
 from memoradb.core.values import PathRef
 
 from ..exec.runtime.context import Context

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from memoradb.core.errors import SemanticError
-from memoradb.core.property_type import PropertyType
+from memoradb.core.scalars.property_type import PropertyType
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, grouping_keys
 
 from ..syntax import ast as a

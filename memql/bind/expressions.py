@@ -10,10 +10,10 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.arithmetic import BETWEEN_HINT
 from memoradb.core.caller import Action
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import AmbiguousAggregation, SemanticError
+from memoradb.core.scalars.arithmetic import BETWEEN_HINT
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ..plan import expr as b
@@ -354,7 +354,7 @@ def _tested(expr: e.IsTyped | e.IsNormalized, operand: b.Expr) -> Bound:
     if isinstance(expr, e.IsNormalized):
         test = b.Call("is normalized", (operand, b.Literal(expr.form)), expr.span)
     else:
-        from memoradb.core.value_type import predicate_for
+        from memoradb.core.scalars.value_type import predicate_for
 
         try:
             predicate_for(text := expr.type + " NOT NULL" * expr.not_null)

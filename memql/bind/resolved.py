@@ -10,7 +10,7 @@ from collections.abc import Collection, Hashable, Iterator, Mapping
 from itertools import count
 from typing import Any, Final, TypeAlias
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..syntax import ast as a
 from ..syntax import ast_expr as e

@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import SemanticError, UndefinedVariable
 from memoradb.core.spans import Span
 

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..syntax import ast as a
 from ..syntax import ast_expr as e

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import QueryTooComplex, SemanticError, UnsupportedFeature, VariableAlreadyBound
 from memoradb.core.limits import PATTERN_ELEMENTS_MAX
-from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction
 
 from ..plan import expr as b

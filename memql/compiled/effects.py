@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ListColumn, lift, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ListColumn, lift, node_column, relationship_column
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphWriter

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from memoradb.core.scalars.vectors import as_floats
 from memoradb.core.values import Value
-from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, TextQuery
 
 from ..exec.scans.search_request import find_index, text_hits, wanted

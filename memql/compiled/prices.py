@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.temporal import Duration
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Duration
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
-from memoradb.core.vectors import Vector
 
 from ..functions.registry import FunctionDefinition
 from ..types import Type

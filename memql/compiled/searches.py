@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeAlias, cast
 
 import numpy as np
 
-from memoradb.core.columns import IntArray, TypedColumn
+from memoradb.core.columnar.columns import IntArray, TypedColumn
 from memoradb.core.semantics import is_equal_to_itself
 from memoradb.core.values import RelationshipRef, Value
 from memoradb.storage.view import Direction, GraphView, HopReader, Hops, RangeBound

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core import arithmetic, semantics
-from memoradb.core.allocation import SHORT_LIST, SHORT_TEXT
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import StringColumn, TypedColumn, lift, node_column, relationship_column
+from memoradb.core import semantics
+from memoradb.core.columnar.columns import StringColumn, TypedColumn, lift, node_column, relationship_column
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.scalars import arithmetic
+from memoradb.core.scalars.allocation import SHORT_LIST, SHORT_TEXT
 from memoradb.core.values import INTEGER_MAX, NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView, GraphWriter, RangeBound, reads_of
 

@@ -17,9 +17,9 @@ from typing import Any, Final, TypeAlias
 from msgspec import Struct
 
 from memoradb.core import semantics
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError
-from memoradb.core.pieces import checked
 from memoradb.core.values import Value
 from memoradb.storage.index.condition import tightest
 from memoradb.storage.view import Element, Follows, RangeBound, Statistics, ValueSummary

@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..exec.rows.procedure import ProcedureCall
 from ..exec.runtime.operator import Alternative, Operator

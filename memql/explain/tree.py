@@ -27,7 +27,7 @@ from __future__ import annotations
 from math import isfinite
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.values import Value
 
 from .lines import PlanLine

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from operator import pos
 from typing import Final
 
+from memoradb.core.concurrency.pieces import ITEMS, paced_sorted
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.footprint import weighed
-from memoradb.core.pieces import ITEMS, paced_sorted
+from memoradb.core.ram.footprint import weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from memoradb.core.allocation import joined_list
+from memoradb.core.concurrency.pieces import paced, paced_sorted
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.footprint import step_size
-from memoradb.core.pieces import paced, paced_sorted
+from memoradb.core.ram.footprint import step_size
+from memoradb.core.scalars.allocation import joined_list
 from memoradb.core.semantics import equals, equivalence_key, order_key, type_name
 from memoradb.core.values import Value
 

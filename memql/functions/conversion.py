@@ -9,14 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from memoradb.core import coercion
-from memoradb.core.allocation import new_list
+from memoradb.core.concurrency.pieces import ITEMS, paced, rows_per_check, slices
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.limits import STRING_LENGTH_MAX
-from memoradb.core.pieces import ITEMS, paced, rows_per_check, slices
+from memoradb.core.scalars import coercion
+from memoradb.core.scalars.allocation import new_list
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 
 from ..types import Type
 from .registry import TO_STRING_OF_ITEM, declare_operator, function, safe

@@ -8,10 +8,10 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final
 
-from memoradb.core.calendar import check_range, date_days, week_start, zone
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, Duration, LocalDateTime, at_instant, at_zone, format_offset
-from memoradb.core.temporal_parse import parse_zone
+from memoradb.core.temporal.calendar import check_range, date_days, week_start, zone
+from memoradb.core.temporal.datetimes import DateTime, Duration, LocalDateTime, at_instant, at_zone, format_offset
+from memoradb.core.temporal.parse import parse_zone
 from memoradb.core.values import Value
 
 _MONTHS: Final = "January February March April May June July August September October November December".split()

@@ -6,12 +6,12 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.allocation import SHORT_LIST, new_list
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import EntityNotFound, TypeMismatch
-from memoradb.core.pieces import paced
+from memoradb.core.scalars.allocation import SHORT_LIST, new_list
+from memoradb.core.scalars.spatial import Point
 from memoradb.core.semantics import index, type_name
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element
 

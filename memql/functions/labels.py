@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.pieces import checked
 from memoradb.core.semantics import type_name
 from memoradb.core.values import RelationshipRef, Value
 

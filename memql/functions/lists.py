@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from memoradb.core import strings
-from memoradb.core.allocation import SHORT_LIST, check_list_length, joined_list, sliced_list
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.scalars import strings
+from memoradb.core.scalars.allocation import SHORT_LIST, check_list_length, joined_list, sliced_list
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 
 from ..types import Type
 from .registry import function, safe

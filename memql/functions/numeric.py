@@ -18,9 +18,9 @@ from decimal import (
 )
 from typing import Any, Final
 
-from memoradb.core.arithmetic import checked
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.rng import uuid4
+from memoradb.core.scalars.arithmetic import checked
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from memoradb.core import arithmetic, semantics
+from memoradb.core import semantics
 from memoradb.core.errors import ArgumentError
+from memoradb.core.scalars import arithmetic
 from memoradb.core.values import Value
 
 from ..types import Type
@@ -69,7 +70,7 @@ declare_operator("slice to", _slice_to, (_LIST, Type.INTEGER), _LIST, True)
 
 
 def _is_typed(value: Value, text: Value) -> Value:
-    from memoradb.core.value_type import predicate_for
+    from memoradb.core.scalars.value_type import predicate_for
 
     try:
         return predicate_for(text if type(text) is str else "")(value)

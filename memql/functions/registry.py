@@ -17,9 +17,9 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.locks import SectionLock
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 

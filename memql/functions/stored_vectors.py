@@ -9,8 +9,8 @@ import numpy as np
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
+from memoradb.core.scalars.vectors import Vector, as_floats
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.core.vectors import Vector, as_floats
 
 from ..types import Type
 from .registry import OPERAND_FOR, declare_operator, wrong_argument

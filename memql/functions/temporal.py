@@ -5,14 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from memoradb.core import temporal_between as between
-from memoradb.core import temporal_build as build
-from memoradb.core.coercion import to_string
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.scalars.coercion import to_string
 from memoradb.core.semantics import type_name
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant, at_zone
-from memoradb.core.temporal_parse import parse_zone
-from memoradb.core.temporal_truncate import truncate as truncated
+from memoradb.core.temporal import between, build
+from memoradb.core.temporal.datetimes import (
+    Date,
+    DateTime,
+    Duration,
+    LocalDateTime,
+    LocalTime,
+    Time,
+    at_instant,
+    at_zone,
+)
+from memoradb.core.temporal.parse import parse_zone
+from memoradb.core.temporal.truncate import truncate as truncated
 from memoradb.core.values import Value
 
 from ..types import Type

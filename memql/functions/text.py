@@ -5,11 +5,11 @@ from __future__ import annotations
 import reprlib
 from collections.abc import Callable
 
-from memoradb.core import strings
-from memoradb.core.allocation import SHORT_TEXT, counted, new_list
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.limits import STRING_LENGTH_MAX
-from memoradb.core.pieces import paced
+from memoradb.core.scalars import strings
+from memoradb.core.scalars.allocation import SHORT_TEXT, counted, new_list
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 

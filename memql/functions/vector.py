@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import reprlib
 
-from memoradb.core import spatial, vectors
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.scalars import spatial, vectors
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import type_name
-from memoradb.core.spatial import Point
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 
 from ..types import Type
 from .registry import DIRECTION, function, safe

@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import numpy as np
 
 from memoradb.core import limits
-from memoradb.core.columns import Column, Kind, TypedColumn, concat
+from memoradb.core.columnar.columns import Column, Kind, TypedColumn, concat
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import ArgumentError, LimitError
-from memoradb.core.locks import SectionLock
 from memoradb.core.spaces import Spaces
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.core.values import Value
 from memoradb.storage.erasure.scope import Scope
 from memoradb.storage.view import Element

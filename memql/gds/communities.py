@@ -9,10 +9,10 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Kind, TypedColumn
+from memoradb.core.columnar.columns import Kind, TypedColumn
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 
 from .matrices import STEP_CELLS, Array, Matrix, components, ratio, rows_of, summed
 from .modes import WEIGHTED, Results, Run, algorithm, lists

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element
 
 from ..functions.registry import function

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import Column, RaggedColumn
+from memoradb.core.columnar.columns import Column, RaggedColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import NodeRef, Value
 from memoradb.storage.view import Element

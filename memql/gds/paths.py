@@ -10,10 +10,10 @@ from typing import Final
 import numpy as np
 
 from memoradb.core import limits
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import RaggedColumn
+from memoradb.core.columnar.columns import RaggedColumn
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import ArgumentError, LimitError
-from memoradb.core.pieces import checked
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.values import NodeRef, Path, Relationship, Value
 from memoradb.storage.view import Direction, Element
 

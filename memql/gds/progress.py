@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.core.values import Value
 
 from ..procedures.registry import Rows, procedure

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, Kind, TypedColumn, lift
+from memoradb.core.columnar.columns import Column, Kind, TypedColumn, lift
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.pieces import checked as paced
 from memoradb.core.errors import ArgumentError, TypeMismatch
-from memoradb.core.footprint import column_bytes
-from memoradb.core.pieces import checked as paced
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import column_bytes
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, Value
-from memoradb.core.vector_columns import VectorColumn
-from memoradb.core.vectors import Vector
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Element
 

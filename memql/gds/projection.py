@@ -14,9 +14,9 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import Column, Kind, ListColumn, TypedColumn, concat, lift
+from memoradb.core.columnar.columns import Column, Kind, ListColumn, TypedColumn, concat, lift
 from memoradb.core.errors import ArgumentError
-from memoradb.core.footprint import column_bytes
+from memoradb.core.ram.footprint import column_bytes
 from memoradb.core.values import Value
 
 from .matrices import Array, Matrix, summed

@@ -10,9 +10,9 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import Column, TypedColumn, ragged_positions
+from memoradb.core.columnar.columns import Column, TypedColumn, ragged_positions
+from memoradb.core.columnar.vector_columns import matrix_of
 from memoradb.core.errors import ArgumentError
-from memoradb.core.vector_columns import matrix_of
 
 from .matrices import Array, Matrix, ratio, rows_of, scipy, summed
 from .modes import WEIGHTED, Results, Run, algorithm, lists

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, TypedColumn
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, Kind, TypedColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 

@@ -15,8 +15,8 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn
+from memoradb.core.columnar.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn
+from memoradb.core.numeric.arrays import distinct
 
 Kernel: TypeAlias = Callable[..., Column | None]
 

@@ -12,8 +12,8 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.encoded_strings import Bytes, EncodedStrings, windows
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.columnar.encoded_strings import Bytes, EncodedStrings, windows
 
 Convert: TypeAlias = Callable[[str], str]
 """``str.lower`` or ``str.upper``."""

@@ -9,8 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.allocation import SHORT_LIST
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     CodedLists,
     Column,
@@ -23,10 +22,11 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.list_columns import offsets_of, typed_lists
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.list_columns import offsets_of, typed_lists
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.scalars.allocation import SHORT_LIST
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
-from memoradb.core.vector_columns import VectorColumn
 
 from . import byte_search, temporal, vectors
 from .membership import in_constant

@@ -15,9 +15,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, assert_never
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -33,15 +32,16 @@ from memoradb.core.columns import (
     concat,
     take_or_null,
 )
-from memoradb.core.duration_columns import DurationColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import rows_per_check
 from memoradb.core.errors import MemQLError, TypeMismatch
-from memoradb.core.pieces import rows_per_check
 from memoradb.core.semantics import property_of, type_name
 from memoradb.core.spans import NOWHERE, Span
-from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.temporal_components import component_column
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.components import component_column
+from memoradb.core.temporal.duration_columns import DurationColumn
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element
 
 from ..functions.registry import FunctionDefinition, lookup

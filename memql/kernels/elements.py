@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -25,11 +25,11 @@ from memoradb.core.columns import (
     node_column,
     take_or_null,
 )
-from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.name_sets import NameSets
-from memoradb.core.pieces import checked, paced
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.name_sets import NameSets
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.pieces import checked, paced
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element
 
 from . import vectors

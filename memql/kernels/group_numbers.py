@@ -15,8 +15,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import all_true, ascending, extremes, long_runs, true_positions
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -29,10 +28,11 @@ from memoradb.core.columns import (
     lift,
     lists_like,
 )
-from memoradb.core.footprint import column_bytes, weighed
-from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.numeric.arrays import all_true, ascending, extremes, long_runs, true_positions
+from memoradb.core.ram.footprint import column_bytes, weighed
+from memoradb.core.ram.garbage import FREED_AT_ONCE, free_gradually
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
 from .grouping import ROOM_MAX, LongLists, dense_room, keyed_groups, row_keys

@@ -15,9 +15,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, extremes, true_positions
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     SHARED_ITEMS_MIN,
     CodedLists,
     Column,
@@ -31,12 +29,14 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.footprint import step_size, weighed
-from memoradb.core.garbage import GradualList
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import CHECKED_ITEMS, ITEMS, paced, paced_sorted, slices
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, paced, paced_sorted, slices
+from memoradb.core.numeric.arrays import distinct, extremes, true_positions
+from memoradb.core.ram.footprint import step_size, weighed
+from memoradb.core.ram.garbage import GradualList
 from memoradb.core.semantics import equivalence_key, order_key
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
 
 from .string_sort import string_ranks

@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.limits import BATCH_ROWS
 
 MIX: Final = np.uint64(0x9E3779B97F4A7C15)

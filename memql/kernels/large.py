@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 
 from ..functions.registry import lookup
 from . import list_functions, temporal_functions

@@ -7,8 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.allocation import SHORT_LIST
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -20,6 +19,7 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.limits import LIST_LENGTH_MAX
+from memoradb.core.scalars.allocation import SHORT_LIST
 from memoradb.core.values import INTEGER_MAX
 
 from .operands import any_null, integers

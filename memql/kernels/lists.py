@@ -15,10 +15,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.allocation import SHORT_LIST, counted, new_list, require
-from memoradb.core.arrays import stably_sorted
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import (
     BoolArray,
     CodedLists,
     Column,
@@ -33,14 +31,16 @@ from memoradb.core.columns import (
     concat,
     maps_of,
 )
+from memoradb.core.columnar.list_columns import offsets_of
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.pieces import ITEMS, paced
 from memoradb.core.errors import MemQLError, TypeMismatch
-from memoradb.core.footprint import column_bytes
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.list_columns import offsets_of
-from memoradb.core.pieces import ITEMS, paced
+from memoradb.core.numeric.arrays import stably_sorted
+from memoradb.core.ram.footprint import column_bytes
+from memoradb.core.scalars.allocation import SHORT_LIST, counted, new_list, require
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..syntax.ast_expr import QuantifierKind
 from . import boolean, strings

@@ -12,11 +12,11 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.allocation import counted
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, ListColumn, TypedColumn
-from memoradb.core.encoded_strings import EncodedStrings
-from memoradb.core.footprint import items_bytes
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, Kind, ListColumn, TypedColumn
+from memoradb.core.columnar.encoded_strings import EncodedStrings
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.ram.footprint import items_bytes
+from memoradb.core.scalars.allocation import counted
 from memoradb.core.values import Value
 
 from .per_string import Conversion, StringFunction

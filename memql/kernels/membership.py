@@ -11,9 +11,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.allocation import SHORT_LIST, counted
-from memoradb.core.arrays import all_true, extremes, first_places
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     CodedLists,
     Column,
@@ -28,9 +26,11 @@ from memoradb.core.columns import (
     concat,
     lift,
 )
-from memoradb.core.pieces import ITEMS, checked, paced, slices
+from memoradb.core.concurrency.pieces import ITEMS, checked, paced, slices
+from memoradb.core.numeric.arrays import all_true, extremes, first_places
+from memoradb.core.scalars.allocation import SHORT_LIST, counted
 from memoradb.core.semantics import Truth, equals, equivalence_key, in_list
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef, Value
 
 from . import temporal

@@ -11,8 +11,8 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, ConstantColumn, Kind, TypedColumn
-from memoradb.core.pieces import paced
+from memoradb.core.columnar.columns import Column, ConstantColumn, Kind, TypedColumn
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.rng import Random
 from memoradb.core.values import INTEGER_MIN
 

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -19,7 +19,7 @@ from memoradb.core.columns import (
     TypedColumn,
     lift_column,
 )
-from memoradb.core.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
 
 TYPING: Final = "typing"
 """The name that disables ``typed`` in ``Context.kernels_off``."""

@@ -15,11 +15,11 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import all_true, as_index, distinct, distinct_places
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
-from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.encoded_strings import EncodedStrings
+from memoradb.core.columnar.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.encoded_strings import EncodedStrings
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import all_true, as_index, distinct, distinct_places
 from memoradb.core.values import Value
 
 from .byte_search import Convert, Screen, stripped

@@ -20,9 +20,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.allocation import counted, memory_limit
-from memoradb.core.arrays import all_true, ascending, distinct, distinct_places, true_positions
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -34,8 +32,10 @@ from memoradb.core.columns import (
     concat,
     lift,
 )
-from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.footprint import column_bytes
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.numeric.arrays import all_true, ascending, distinct, distinct_places, true_positions
+from memoradb.core.ram.footprint import column_bytes
+from memoradb.core.scalars.allocation import counted, memory_limit
 
 from .grouping import ROOM_MAX, dense_room
 

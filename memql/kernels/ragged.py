@@ -6,9 +6,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import ascending, true_positions
-from memoradb.core.columns import BoolArray, CodedLists, Column, IntArray, RaggedColumn
-from memoradb.core.list_columns import offsets_of
+from memoradb.core.columnar.columns import BoolArray, CodedLists, Column, IntArray, RaggedColumn
+from memoradb.core.columnar.list_columns import offsets_of
+from memoradb.core.numeric.arrays import ascending, true_positions
 
 SPARSE_SHARE: Final = 8
 """The lists for each true item from which finding each such item's list is faster than counting in every list.

@@ -14,10 +14,10 @@ from typing import Any, Final, NamedTuple, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, is_run, run_starts
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, RepeatedColumn, TypedColumn
-from memoradb.core.vector_columns import ROW_BITS, VectorColumn, matrix_of
+from memoradb.core.columnar.columns import Column, ConstantColumn, FloatArray, IntArray, RepeatedColumn, TypedColumn
+from memoradb.core.columnar.vector_columns import ROW_BITS, VectorColumn, matrix_of
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import distinct, is_run, run_starts
 
 from .bounds import BoundedColumn
 from .operands import any_null

@@ -10,11 +10,11 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import all_true, distinct_places
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
-from memoradb.core.encoded_order import leading, not_after, sorted_positions
-from memoradb.core.encoded_strings import EncodedStrings
-from memoradb.core.pieces import utf8
+from memoradb.core.columnar.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.columnar.encoded_order import leading, not_after, sorted_positions
+from memoradb.core.columnar.encoded_strings import EncodedStrings
+from memoradb.core.concurrency.pieces import utf8
+from memoradb.core.numeric.arrays import all_true, distinct_places
 
 from .byte_search import Convert, recased
 from .per_string import SPARSE_SHARE, Conversion, StringFunction, of_batch, unconverted

@@ -14,8 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -26,9 +25,10 @@ from memoradb.core.columns import (
     TypedColumn,
     concat,
 )
+from memoradb.core.concurrency.pieces import checked, rows_per_check, slices
 from memoradb.core.lazy_modules import LazyModule
 from memoradb.core.limits import BATCH_ROWS
-from memoradb.core.pieces import checked, rows_per_check, slices
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.semantics import contains
 
 from . import byte_search

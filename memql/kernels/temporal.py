@@ -1,6 +1,6 @@
 """Comparison kernels for temporal columns. Mixed types and null constants fall back to scalar evaluation.
 
-Values compare lexicographically by their component arrays; see ``core.temporal_columns``.
+Values compare lexicographically by their component arrays; see ``core.temporal.columns``.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, TypedColumn, concat, lift
-from memoradb.core.temporal_columns import KINDS, TemporalColumn, comparable_arrays
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, Kind, TypedColumn, concat, lift
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.temporal.columns import KINDS, TemporalColumn, comparable_arrays
 
 from .grouping import column_codes
 

@@ -1,6 +1,6 @@
 """Kernels for temporal conversion, truncation, arithmetic and differences.
 
-This module checks the arguments and handles nulls; ``core.temporal_arrays`` computes.
+This module checks the arguments and handles nulls; ``core.temporal.arrays`` computes.
 """
 
 from __future__ import annotations
@@ -12,9 +12,7 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core import temporal_arrays as arrays
-from memoradb.core.calendar import SECOND_NS
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     ConstantColumn,
     IntArray,
@@ -24,14 +22,16 @@ from memoradb.core.columns import (
     StringColumn,
     lift,
 )
-from memoradb.core.duration import Duration
-from memoradb.core.duration_columns import NANOSECONDS, SECONDS, UNITS, DurationColumn
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal_arrays import DATED, DAYS_MAX, SECONDS_MAX, Declined, within
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
-from memoradb.core.temporal_parse import parse_zone
-from memoradb.core.temporal_parts import canonical_keys
-from memoradb.core.temporal_texts import parse_moments
+from memoradb.core.temporal import arrays
+from memoradb.core.temporal.arrays import DATED, DAYS_MAX, SECONDS_MAX, Declined, within
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind, datetimes_at
+from memoradb.core.temporal.duration import Duration
+from memoradb.core.temporal.duration_columns import NANOSECONDS, SECONDS, UNITS, DurationColumn
+from memoradb.core.temporal.parse import parse_zone
+from memoradb.core.temporal.parts import canonical_keys
+from memoradb.core.temporal.texts import parse_moments
 from memoradb.core.values import INTEGER_MAX
 
 from .operands import any_null, integers

@@ -11,14 +11,14 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core import vectors
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, packed
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, packed
+from memoradb.core.columnar.vector_columns import ROW_BITS, Block, VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, VECTOR, Layout, narrowed, pack
 from memoradb.core.errors import MemQLError
-from memoradb.core.packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, VECTOR, Layout, narrowed, pack
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.scalars import vectors
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import ROW_BITS, Block, VectorColumn
 
 from .operands import integers
 from .vector_matrices import SPAN_RATIO_MAX

@@ -10,11 +10,11 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, RepeatedColumn
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, IntArray, RepeatedColumn
+from memoradb.core.columnar.vector_columns import VectorColumn, matrix_of
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
-from memoradb.core.vector_columns import VectorColumn, matrix_of
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 
 GATHERED_NUMBERS: Final = 1 << 19
 """Numbers per operand that are gathered between cancellation checks."""

@@ -1,4 +1,4 @@
-"""Kernels on vectors. Similarities, distances and norms match those of ``core.vectors`` bit for bit.
+"""Kernels on vectors. Similarities, distances and norms match those of ``core.scalars.vectors`` bit for bit.
 
 A formula works on the rows of matrices and gives NaN where it is not sure. The scalar function evaluates those rows,
 and the rows that hold no vector of the common dimension, so it also raises all errors.
@@ -14,12 +14,12 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core import vectors
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, FloatArray, Kind, TypedColumn
-from memoradb.core.packed_vectors import VECTOR, pack
+from memoradb.core.columnar.columns import Column, ConstantColumn, FloatArray, Kind, TypedColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.packed_vectors import VECTOR, pack
+from memoradb.core.scalars import vectors
 from memoradb.core.values import NodeRef
-from memoradb.core.vector_columns import VectorColumn
 
 from ..functions.registry import OPERAND_FOR
 from ..functions.stored_vectors import SETTERS

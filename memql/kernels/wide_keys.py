@@ -14,8 +14,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import largest, true_positions
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     SHARED_ITEMS_MIN,
     BoolArray,
     CodedLists,
@@ -27,9 +26,10 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.growth import grown
-from memoradb.core.list_columns import offsets_of
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.list_columns import offsets_of
+from memoradb.core.numeric.arrays import largest, true_positions
+from memoradb.core.numeric.growth import grown
+from memoradb.core.temporal.columns import TemporalColumn
 
 from .grouping import float_codes
 from .integer_table import MIX, IntegerTable

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec import UNSET
 from sqlglot import exp
 
-from memoradb.core.calendar import DAY_SECONDS
+from memoradb.core.temporal.calendar import DAY_SECONDS
 
 from . import sql as s
 from . import times
@@ -105,7 +105,7 @@ def _compared_times(a: Term, b: Term, *, operator: str) -> Term:
 
 
 def _time_keys(time: Term) -> list[Sql]:
-    """Return the keys of ``sort_key`` in ``core.temporal`` and ``core.duration``."""
+    """Return the keys of ``sort_key`` in ``core.temporal.datetimes`` and ``core.temporal.duration``."""
     names = _varying_parts(time)
     if time.kind != "DURATION":
         return [time.sql, *(_part_key(time, name) for name in names)]

@@ -1,4 +1,4 @@
-"""Durations: their arithmetic, and that with dates and datetimes, as in ``core.duration`` and ``core.temporal``."""
+"""Durations: their arithmetic, and that with dates and datetimes, as in ``core.temporal``."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import Final
 
 from msgspec import UNSET
 
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.duration_columns import WHOLE_REMAINDERS
 from memoradb.core.errors import ArithmeticOverflow
-from memoradb.core.temporal_parts import canonical_name
+from memoradb.core.temporal.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.duration_columns import WHOLE_REMAINDERS
+from memoradb.core.temporal.parts import canonical_name
 
 from . import sql as s
 from .functions import known, lowers

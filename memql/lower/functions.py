@@ -13,9 +13,9 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError, DivisionByZero, MemoraDBError, TypeMismatch
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime
+from memoradb.core.scalars.vectors import rounded_vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.core.vectors import rounded_vector
 
 from ..functions.registry import lookup
 from . import sql as s

@@ -13,14 +13,14 @@ from typing import Final, Self
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.calendar import DAY_NS, DAY_SECONDS, SECOND_NS
-from memoradb.core.duration import MONTH_DAYS, Duration
 from memoradb.core.semantics import type_name
-from memoradb.core.temporal import Date, DateTime, LocalDateTime
+from memoradb.core.temporal.calendar import DAY_NS, DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime
+from memoradb.core.temporal.duration import MONTH_DAYS, Duration
 from memoradb.core.values import Value
 
 ENCODED: Final = "ENCODED"
-"""The type of a binary column that holds ``core.serde.encode(value)``, for values that no other column can hold."""
+"""The type of a binary column that holds ``serde.encode(value)``, for values that no other column can hold."""
 
 PARTS: Final = {
     "DATE": (),

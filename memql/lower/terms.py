@@ -29,10 +29,10 @@ from msgspec import UNSET, Struct, field
 from msgspec.structs import replace
 from sqlglot import exp
 
-from memoradb.core import serde
+from memoradb.core.encoding import serde
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.scalars.vectors import rounded_vector
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.core.vectors import rounded_vector
 
 from . import sql as s
 from .schema import ENCODED, EXACT_MAX, PARTS, column_type, joined_time, split_time

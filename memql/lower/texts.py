@@ -30,7 +30,7 @@ CASED_ALIKE: Final = (
 _SIGMA: Final = "\N{GREEK CAPITAL LETTER SIGMA}"
 _FINAL_SIGMA: Final = "\N{GREEK SMALL LETTER FINAL SIGMA}"
 
-# The forms of numbers in ``core.coercion``.
+# The forms of numbers in ``core.scalars.coercion``.
 _DIGITS: Final = "[0-9]+(?:_[0-9]+)*"
 _DECIMAL: Final = rf"[+-]?(?:{_DIGITS}(?:[.](?:{_DIGITS})?)?|[.]{_DIGITS})(?:[eE][+-]?{_DIGITS})?"
 _PREFIXED: Final = {16: "[+-]?0[xX](?:_?[0-9a-fA-F])+", 8: "[+-]?0o(?:_?[0-7])+", 2: "[+-]?0b(?:_?[01])+"}

@@ -1,4 +1,4 @@
-"""Components, conversions, truncation and texts of dates and datetimes, as in ``core.temporal`` and its siblings."""
+"""Components, conversions, truncation and texts of dates and datetimes, as in ``core.temporal``."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from memoradb.core import temporal
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal_parse import parse_zone
-from memoradb.core.temporal_parts import canonical_name
+from memoradb.core.temporal import datetimes as temporal
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.parse import parse_zone
+from memoradb.core.temporal.parts import canonical_name
 
 from . import sql as s
 from .functions import SAMPLES, applied, known, lowers

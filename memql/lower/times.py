@@ -12,9 +12,9 @@ from typing import Final
 
 from msgspec import UNSET
 
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.temporal import DateTime
-from memoradb.core.temporal_parts import canonical_keys
+from memoradb.core.temporal.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.datetimes import DateTime
+from memoradb.core.temporal.parts import canonical_keys
 
 from . import sql as s
 from . import zones

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import Final, NamedTuple
 
-from memoradb.core.calendar import DAY_SECONDS, days_from_civil, zone
+from memoradb.core.temporal.calendar import DAY_SECONDS, days_from_civil, zone
 
 from . import sql as s
 from .integers import Int
@@ -128,7 +128,7 @@ def offset_at_instant(micros: Int, name: Term) -> Term:
 
 @shared
 def offset_at_local(clock: Int, name: Term, preferred: Term) -> Term:
-    """Return what to subtract from a local time for its instant, in seconds; see ``core.temporal.at_zone``."""
+    """Return what to subtract from a local time for its instant, in seconds; see ``datetimes.at_zone``."""
 
     @shared
     def offset(clock: Int, transition: Term, preferred: Term) -> Term:

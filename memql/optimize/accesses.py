@@ -12,7 +12,7 @@ from typing import Final, TypeGuard
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.storage.view import Direction, Element
 
 from ..plan import expr as e

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Iterator, Sequence
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..exec.writes.deferred import DeferredUpdate, Guard, Shape
 from ..exec.writes.logged_updates import Step

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Direction, Element, GraphView, HasTypes
 
 from ..cost.constants import Costs

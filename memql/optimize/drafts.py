@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 
 from ..cost.constants import DEFAULT_COSTS, Costs

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 from memoradb.storage.view import Element
 
 from ..exec.runtime.operator import Operator

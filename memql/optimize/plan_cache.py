@@ -10,8 +10,8 @@ from collections import OrderedDict
 
 from msgspec import Struct
 
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.limits import PLAN_CACHE_ENTRIES, PLAN_CACHE_TEXT_BYTES
-from memoradb.core.locks import SectionLock
 
 
 class CacheCounters(Struct):

@@ -7,8 +7,8 @@ from collections.abc import Collection, Mapping
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.columns import ListColumn
-from memoradb.core.steps import StepSize
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.concurrency.steps import StepSize
 from memoradb.core.values import Value
 from memoradb.storage.view import Fact, GraphView
 

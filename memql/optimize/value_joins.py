@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..exec.ranges.bounds import Bound
 from ..exec.rows.unwind import Unwind

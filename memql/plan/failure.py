@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from ..syntax.ast_expr import SubqueryKind
 from ..types import Type

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..syntax.ast_expr import QuantifierKind
 from .expr import Call, Expr, ListComprehension, ListOf, Or, Property, Quantifier, Variable, free_variables

@@ -8,9 +8,9 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
-from memoradb.core.pieces import checked
 
 from ..functions.registry import family_of, lookup
 from ..types import Type

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from memoradb.core.caller import Action
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.storage.history.edits import edits_since
 from memoradb.storage.source_notes import IMPORT_NOTES, SOURCE_NOTE, another_import

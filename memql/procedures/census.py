@@ -14,13 +14,13 @@ from typing import Final, NamedTuple, TypeAlias, TypeVar
 import numpy as np
 from msgspec import Struct, field
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, StringColumn, TypedColumn
-from memoradb.core.pieces import slices
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, ListColumn, StringColumn, TypedColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import slices
+from memoradb.core.numeric.arrays import distinct, slots_of
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
 
 from ..exec.runtime.sparse_array import SparseArray

@@ -8,12 +8,12 @@ from typing import Final
 
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.coercion import to_string
-from memoradb.core.duration import Duration
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.scalars.coercion import to_string
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.samples import SAMPLE_MAX, bounded_values, spread, untracked
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from memoradb.core.errors import ArgumentError, ProcedureError, TypeMismatch
+from memoradb.core.scalars.stored_equality import is_same
 from memoradb.core.semantics import type_name
-from memoradb.core.stored_equality import is_same
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from memoradb.core.caller import Action
-from memoradb.core.columns import Kind, TypedColumn
+from memoradb.core.columnar.columns import Kind, TypedColumn
 from memoradb.core.errors import ArgumentError, DeadlineExceeded, SchemaError, TypeMismatch
+from memoradb.core.scalars.vectors import as_floats
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.core.vectors import as_floats
 from memoradb.storage.samples import untracked
 from memoradb.storage.view import Element, IndexKind, Scored, TextQuery
 

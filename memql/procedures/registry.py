@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 import numpy as np
 from msgspec import Struct, structs
 
-from memoradb.core import sections
 from memoradb.core.caller import Action
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import (
     ConfigurationError,
     ConstraintError,
@@ -22,7 +22,7 @@ from memoradb.core.errors import (
     MemQLError,
     ProcedureError,
 )
-from memoradb.core.footprint import value_bytes
+from memoradb.core.ram.footprint import value_bytes
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
 from memoradb.core.errors import ArgumentError, ConfigurationError, TypeMismatch
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Node, Relationship, Value
 from memoradb.storage.view import Element, GraphView

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from memoradb.core.duration import Duration
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import Value
 
 from ..past import time_of

@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
+from memoradb.core.scalars.spatial import Point, distance
 from memoradb.core.semantics import type_name
-from memoradb.core.spatial import Point, distance
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element
 

@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 
 from ..plan import expr as e
 from ..plan.nodes import LogicalNode

@@ -17,8 +17,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from memoradb.core.errors import MemQLError
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element, HasTypes
 
 from ..functions.registry import DIRECTION, Safe, lookup

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..plan import expr as e
 from ..plan.expr import Call, Expr, HasLabels, LabelOperator, LabelTest, Variable

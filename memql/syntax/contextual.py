@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import MemQLSyntaxError, UnsupportedFeature
-from memoradb.core.pieces import checked
 from memoradb.core.spans import Span
 
 if TYPE_CHECKING:

@@ -21,9 +21,9 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.spans import Span
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.core.values import INTEGER_MAX, Value
 
 PREFIX: Final = "  "

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.limits import VAR_LENGTH_HOPS_MAX
 from memoradb.core.spans import Span

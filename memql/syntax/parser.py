@@ -11,9 +11,9 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
-from memoradb.core.pieces import checked
 
 from . import ast
 from .lower import Lower

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, assert_never
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 from memoradb.core.values import Value
 
 from . import ast_expr as e

@@ -16,10 +16,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import NESTING_DEPTH_MAX
-from memoradb.core.pieces import checked
 from memoradb.core.spans import Span
 
 from .contextual import find_branch_words, tag_as_of, tag_clauses, tag_prefix, tag_schema
@@ -191,7 +191,7 @@ class Retagger:
 
     def _type(self, first: int) -> None:
         """Merge the type that begins at ``first``, such as ``LIST<INTEGER NOT NULL> | STRING``, into one token."""
-        from memoradb.core.value_type import WORDS
+        from memoradb.core.scalars.value_type import WORDS
 
         i, depth = first, 0
         while self.word(i) or i > first:

@@ -9,7 +9,7 @@ import re
 import unicodedata
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import MemQLSyntaxError, QueryTooComplex
 from memoradb.core.limits import QUERY_TEXT_MAX, TOKENS_MAX
 from memoradb.core.spans import Span, shortened

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from .contextual import CONTEXTUAL
 from .tokens import RESERVED

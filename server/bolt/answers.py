@@ -25,8 +25,8 @@ from memoradb.core.errors import (
     UnsupportedFeature,
 )
 from memoradb.core.outcomes import COMMITTED
-from memoradb.core.printable import printable
 from memoradb.core.spans import Position
+from memoradb.core.text.printable import printable
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.memql.notifications import Notification, NotificationKind
 from memoradb.memql.result import StatementResult

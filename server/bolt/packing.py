@@ -12,14 +12,14 @@ from typing import Any, Final
 import numpy as np
 from msgspec import structs
 
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.duration import Duration
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.errors import ArithmeticOverflow
-from memoradb.core.pieces import paced
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship
-from memoradb.core.vectors import Vector
 
 from .framing import CHUNK_BYTES_MAX, END, chunked
 

@@ -9,13 +9,13 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_SECONDS, OFFSET_MAX, SECOND_NS, YEAR_MAX, check_range, civil_from_days
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.duration import Duration
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import LimitError, RemoteProtocolError, TypeMismatch
 from memoradb.core.limits import IN_FLIGHT_BYTES_MAX, VALUE_DEPTH_MAX
-from memoradb.core.spatial import point_from_map
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant, at_zone
+from memoradb.core.scalars.spatial import point_from_map
+from memoradb.core.temporal.calendar import DAY_SECONDS, OFFSET_MAX, SECOND_NS, YEAR_MAX, check_range, civil_from_days
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant, at_zone
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import Value
 
 from ..transport.traffic import no_room

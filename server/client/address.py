@@ -8,7 +8,7 @@ from functools import partial
 from urllib.parse import unquote, urlsplit
 
 from memoradb.backend import Settings
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ConfigurationError
 from memoradb.database import Database
 from memoradb.result import Values, checked_values

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from typing import Any
 
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.forks import keep_from_children
+from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.errors import MemoraDBError, ProtocolError
-from memoradb.core.forks import keep_from_children
-from memoradb.core.signals import is_from_handler
 
 
 def dial(host: str, port: int, timeout: float) -> socket.socket:

@@ -17,12 +17,12 @@ from weakref import proxy
 import msgspec
 
 from memoradb.backend import Settings
-from memoradb.core.cancellation import interrupted
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.cancellation import interrupted
+from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.outcomes import in_doubt
-from memoradb.core.signals import is_from_handler
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
@@ -62,7 +62,7 @@ class JsonCommit(dict[str, Any]):
     """A transaction as in ``GET /api/v1/changes``. It also has the attributes of ``CommittedChanges``."""
 
     def __getattr__(self, name: str) -> Any:
-        from memoradb.core.temporal import from_python
+        from memoradb.core.temporal.datetimes import from_python
         from memoradb.memql.changes import Change
 
         if name not in self:

@@ -22,8 +22,8 @@ from weakref import WeakKeyDictionary
 
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.host.own_store import own_store
 from memoradb.core.lock_file import LockFile, LockHeld, read_holder
-from memoradb.core.own_store import own_store
 
 from ..config import is_loopback
 from ..token_file import read_owner_token

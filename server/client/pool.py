@@ -9,11 +9,11 @@ from functools import partial
 from typing import Final, Protocol
 from weakref import WeakSet
 
-from memoradb.core.cancellation import interrupted
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.cancellation import interrupted
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.concurrency.queueing import WaitQueue
 from memoradb.core.errors import LimitError
-from memoradb.core.locks import SectionLock
-from memoradb.core.queueing import WaitQueue
 
 from .remote import client_closed
 

@@ -63,7 +63,7 @@ class PooledBackend[C: RoutedConnection](RemoteBackend):
     def _give_back(self, connection: C) -> None:
         self._latest = connection
         if connection.bookmark > self._bookmark:
-            with self._advancing:  # without a call; see ``core.locks``
+            with self._advancing:  # without a call; see ``core.concurrency.locks``
                 if connection.bookmark > self._bookmark:
                     self._bookmark = connection.bookmark
         self.pool.give_back(connection)

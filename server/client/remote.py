@@ -11,6 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.finalizers import when_dropped
 from memoradb.core.errors import (
     Cancelled,
     DatabaseClosed,
@@ -19,7 +20,6 @@ from memoradb.core.errors import (
     ProtocolError,
     TransactionClosed,
 )
-from memoradb.core.finalizers import when_dropped
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces

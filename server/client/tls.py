@@ -6,9 +6,9 @@ import socket
 import ssl
 from typing import Any, cast
 
+from memoradb.core.concurrency.forks import keep_from_children
+from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.errors import ConfigurationError, ProtocolError
-from memoradb.core.forks import keep_from_children
-from memoradb.core.signals import is_from_handler
 
 from .connections import Patient, dial
 

@@ -12,7 +12,8 @@ from typing import Any, Final
 from msgspec import UNSET
 
 from memoradb.backend import Settings
-from memoradb.core.cancellation import interrupted
+from memoradb.core.concurrency.cancellation import interrupted
+from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.errors import (
     ConnectionLost,
     MemoraDBError,
@@ -21,7 +22,6 @@ from memoradb.core.errors import (
     TransactionLost,
 )
 from memoradb.core.origin import PROGRAM, Origin
-from memoradb.core.signals import is_from_handler
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise

@@ -25,10 +25,10 @@ from typing import Any, Final
 import msgspec
 from msgspec import structs
 
-from memoradb.core.packed_vectors import pack
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.encoding.packed_vectors import pack
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from memoradb.clients.registry import assistant_named
-from memoradb.core.own_store import own_store
-from memoradb.core.repository import place_of
+from memoradb.core.host.own_store import own_store
+from memoradb.core.host.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.exchange.transcripts import Message, Turn, take_previous, turns

@@ -14,10 +14,10 @@ from functools import partial
 from typing import Final, NamedTuple
 from weakref import WeakKeyDictionary
 
-from memoradb.core import sections
-from memoradb.core.capture_scope import absolute
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import DatabaseClosed, MemoraDBError
-from memoradb.core.hook_folder import CAPTURE_SECONDS, QUEUED, HookFolder
+from memoradb.core.host.capture_scope import absolute
+from memoradb.core.host.hook_folder import CAPTURE_SECONDS, QUEUED, HookFolder
 from memoradb.core.origin import PROGRAM
 from memoradb.exchange.capturing import unread_bytes
 from memoradb.storage.background.job import Policy

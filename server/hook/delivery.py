@@ -13,12 +13,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 from weakref import WeakKeyDictionary
 
-from memoradb.core import sections
-from memoradb.core.capture_scope import Scope
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import AuthenticationError, ConfigurationError, DeadlineExceeded, MemoraDBError
-from memoradb.core.hook_folder import HookFolder
-from memoradb.core.repository import Place
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.hook_folder import HookFolder
+from memoradb.core.host.repository import Place
 from memoradb.memory.activity.conversations import SESSIONS_MAX
 from memoradb.memory.activity.question_log import UNCAPTURED
 from memoradb.memory.operation import Operation

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 import msgspec
 
 from memoradb.clients.registry import assistant_named
-from memoradb.core.capture_scope import Scope
-from memoradb.core.hook_folder import OPEN, HookFolder
-from memoradb.core.repository import place_of
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.hook_folder import OPEN, HookFolder
+from memoradb.core.host.repository import place_of
 from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.waiting_prompts import file_name
 

@@ -9,7 +9,7 @@ import os
 import time
 import zlib
 
-from memoradb.core.hook_folder import CAPTURE_SECONDS, ENDED, OPEN, QUEUED, HookFolder
+from memoradb.core.host.hook_folder import CAPTURE_SECONDS, ENDED, OPEN, QUEUED, HookFolder
 
 SILENT_SECONDS = 600
 """Time without a new record after which a turn counts as ended. Claude Code lets no command run longer."""

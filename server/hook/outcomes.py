@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Final
 
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
-from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
+from memoradb.core.host.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
 from memoradb.exchange.unknown_records import NotUnderstood
 
 from .notes import read_note

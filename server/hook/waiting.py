@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from memoradb.core.atomic_write import AtomicWrite
-from memoradb.core.hook_folder import ENDED, OPEN, HookFolder
+from memoradb.core.host.hook_folder import ENDED, OPEN, HookFolder
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.exchange.typed_text import own_words, prompt_words
 from memoradb.memory.activity.waiting_prompts import file_name, folder_of

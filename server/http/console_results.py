@@ -11,11 +11,11 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded
-from memoradb.core.printable import printable
 from memoradb.core.semantics import order_key
 from memoradb.core.spans import truncated
+from memoradb.core.text.printable import printable
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.display.captions import caption, caption_keys
 from memoradb.display.graphs import Graph

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation, procedure_name

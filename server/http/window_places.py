@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from typing import Final, TypedDict
 
-from memoradb.core.folders import is_absolute
-from memoradb.core.repository import SHARED_BRANCHES, Place, place_of
+from memoradb.core.host.folders import is_absolute
+from memoradb.core.host.repository import SHARED_BRANCHES, Place, place_of
 
 from ..session import Access
 

@@ -7,8 +7,8 @@ from typing import Any
 import msgspec
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.host.repository import Place
 from memoradb.core.origin import Origin
-from memoradb.core.repository import Place
 
 from ..http.base import Handler
 from .calls import call, find, prompt_text

@@ -10,9 +10,9 @@ from typing import Any, Final, NamedTuple
 from msgspec import structs
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
+from memoradb.core.host.repository import Place
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import Origin
-from memoradb.core.repository import Place
 from memoradb.core.spaces import DEFAULT_SPACE, Spaces
 from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.fields import read

@@ -9,9 +9,9 @@ from typing import Any, Final
 import mcp_types as types
 from mcp.shared.exceptions import MCPError
 
-from memoradb.core.capture_scope import Scope
-from memoradb.core.local_paths import path_of
-from memoradb.core.repository import Place, place_of
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.local_paths import path_of
+from memoradb.core.host.repository import Place, place_of
 
 from .relay import Client
 

@@ -15,8 +15,8 @@ from hashlib import blake2b
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
-from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.storage.log.io_thread import IoThread
 

@@ -15,8 +15,8 @@ from typing import Final
 
 from msgspec import Struct, structs
 
-from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import Cancelled, ConfigurationError
 from memoradb.core.values import Value
 from memoradb.memql.activity import Statement

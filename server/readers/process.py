@@ -16,9 +16,9 @@ from queue import SimpleQueue
 
 from msgspec import Struct, structs
 
-from memoradb.core.columns import TypedColumn
+from memoradb.core.columnar.columns import TypedColumn
 from memoradb.core.errors import HistoryUnavailable, LimitError, MemQLError, MemQLSyntaxError, StorageError
-from memoradb.core.heap import give_back_freed_memory, keep_freed_memory
+from memoradb.core.ram.heap import give_back_freed_memory, keep_freed_memory
 from memoradb.memory.functions import register_functions
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.vfs import RealVfs, Vfs

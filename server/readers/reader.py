@@ -11,9 +11,9 @@ from contextlib import suppress
 from queue import Empty, SimpleQueue
 from typing import IO, Final
 
-from memoradb.core.cancellation import before_wait
 from memoradb.core.clock import monotonic
-from memoradb.core.garbage import GradualList
+from memoradb.core.concurrency.cancellation import before_wait
+from memoradb.core.ram.garbage import GradualList
 from memoradb.memql.result import Shown, StatementResult
 
 from .messages import Advance, Cancel, Done, Failed, Open, Reply, Rows, Run, Started, encode, received

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from msgspec import structs
 
-from memoradb.core import sections
 from memoradb.core.caller import Action, Caller, Need, authorize
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import HistoryUnavailable, MemoraDBError, TransactionClosed
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database

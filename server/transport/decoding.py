@@ -16,9 +16,9 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.garbage import free_unshared
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import QUERY_TIMEOUT_MS
+from memoradb.core.ram.garbage import free_unshared
 
 from .traffic import SMALL_BYTES, no_room
 

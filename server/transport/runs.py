@@ -7,10 +7,10 @@ from itertools import chain, islice
 from operator import length_hint
 from typing import Any, Final
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import Node, Path, Relationship
-from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 
 from .traffic import Payload

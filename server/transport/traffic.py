@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import LimitError, QueryMemoryExceeded
-from memoradb.core.heap import give_back_freed_memory
 from memoradb.core.limits import CONNECTIONS_MAX, IN_FLIGHT_BYTES_MAX, QUERY_MEMORY_BYTES, STALL_SECONDS
+from memoradb.core.ram.heap import give_back_freed_memory
 
 if TYPE_CHECKING:
     from asyncio import TimerHandle

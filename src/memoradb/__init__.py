@@ -23,17 +23,17 @@ if TYPE_CHECKING:
     from memoradb.core.errors import *  # noqa: F403
     from memoradb.core.errors import MemoraDBError, QueryWarning
     from memoradb.core.origin import Origin as Origin
-    from memoradb.core.spatial import Point as Point
-    from memoradb.core.temporal import Date as Date
-    from memoradb.core.temporal import DateTime as DateTime
-    from memoradb.core.temporal import Duration as Duration
-    from memoradb.core.temporal import LocalDateTime as LocalDateTime
-    from memoradb.core.temporal import LocalTime as LocalTime
-    from memoradb.core.temporal import Time as Time
+    from memoradb.core.scalars.spatial import Point as Point
+    from memoradb.core.scalars.vectors import Vector as Vector
+    from memoradb.core.temporal.datetimes import Date as Date
+    from memoradb.core.temporal.datetimes import DateTime as DateTime
+    from memoradb.core.temporal.datetimes import Duration as Duration
+    from memoradb.core.temporal.datetimes import LocalDateTime as LocalDateTime
+    from memoradb.core.temporal.datetimes import LocalTime as LocalTime
+    from memoradb.core.temporal.datetimes import Time as Time
     from memoradb.core.values import Node as Node
     from memoradb.core.values import Path as Path
     from memoradb.core.values import Relationship as Relationship
-    from memoradb.core.vectors import Vector as Vector
     from memoradb.database import Database as Database
     from memoradb.memory.memory import Memory as Memory
     from memoradb.memql.changes import Change as Change
@@ -55,28 +55,28 @@ _HOMES = {
     "CommittedChanges": "memoradb.memql.changes",
     "Counters": "memoradb.core.counters",
     "Database": "memoradb.database",
-    "Date": "memoradb.core.temporal",
-    "DateTime": "memoradb.core.temporal",
-    "Duration": "memoradb.core.temporal",
+    "Date": "memoradb.core.temporal.datetimes",
+    "DateTime": "memoradb.core.temporal.datetimes",
+    "Duration": "memoradb.core.temporal.datetimes",
     "Exported": "memoradb.bulk.export.graph_export",
     "Imported": "memoradb.bulk.loading.graph_import",
     "Updated": "memoradb.bulk.loading.updating.counts",
-    "LocalDateTime": "memoradb.core.temporal",
-    "LocalTime": "memoradb.core.temporal",
+    "LocalDateTime": "memoradb.core.temporal.datetimes",
+    "LocalTime": "memoradb.core.temporal.datetimes",
     "Memory": "memoradb.memory.memory",
     "Node": "memoradb.core.values",
     "Notification": "memoradb.memql.notifications",
     "Options": "memoradb.memql.options",
     "Origin": "memoradb.core.origin",
     "Path": "memoradb.core.values",
-    "Point": "memoradb.core.spatial",
+    "Point": "memoradb.core.scalars.spatial",
     "Record": "memoradb.result",
     "Relationship": "memoradb.core.values",
     "Result": "memoradb.result",
     "Summary": "memoradb.memql.result",
-    "Time": "memoradb.core.temporal",
+    "Time": "memoradb.core.temporal.datetimes",
     "Transaction": "memoradb.transaction",
-    "Vector": "memoradb.core.vectors",
+    "Vector": "memoradb.core.scalars.vectors",
     "connect": "memoradb.server.client",
     "open": "memoradb.sharing.open",
     "tables": "memoradb.remote.tables",
@@ -111,7 +111,7 @@ def __getattr__(name: str) -> "Any":  # noqa: UP037 (``inspect`` would look the 
         raise AttributeError(f"module 'memoradb' has no attribute {name!r}")
     from importlib import import_module
 
-    from memoradb.core.garbage import tenured
+    from memoradb.core.ram.garbage import tenured
 
     with tenured():
         value = getattr(import_module(_HOMES.get(name, "memoradb.core.errors")), name)

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, NoReturn, Self,
 
 from msgspec.structs import asdict
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ConfigurationError, MemoraDBError, NotOneRecord, QueryWarning
 from memoradb.core.extras import import_extra
-from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
-from memoradb.core.printable import printable
-from memoradb.core.python_values import python_values
-from memoradb.core.serializable import Serializable, is_read_by_pydantic, register_with_fastapi
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.ram.garbage import DEFERRED_MIN, collection_deferred
+from memoradb.core.scalars.python_values import python_values
+from memoradb.core.scalars.serializable import Serializable, is_read_by_pydantic, register_with_fastapi
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.text.printable import printable
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.core.vectors import Vector
 from memoradb.memql.result import Shown, StatementResult, Summary
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 Values: TypeAlias = Literal["memoradb", "python"]
-"""The classes of dates, nodes and the like: MemoraDB's own, or Python's; see ``core.python_values``."""
+"""The classes of dates, nodes and the like: MemoraDB's own, or Python's; see ``core.scalars.python_values``."""
 
 _WITHOUT_KEYS: Final = (Date, DateTime, Duration, LocalDateTime, LocalTime, Path, Point, Time, Vector)
 """The classes of values that ``dict`` cannot convert."""
@@ -359,7 +359,7 @@ def checked_values(values: str) -> Values:
 def _in_python(part: Shown) -> list[Value]:
     if isinstance(part, list):
         return python_values(part)
-    from memoradb.core.python_columns import python_column  # a client has only lists, and does not load NumPy
+    from memoradb.core.columnar.python_columns import python_column  # a client has only lists, and does not load NumPy
 
     return python_column(part)
 

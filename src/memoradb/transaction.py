@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import structs
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.forks import reset_in_children
 from memoradb.core.errors import ArgumentError, ConfigurationError, TransactionClosed
-from memoradb.core.forks import reset_in_children
 from memoradb.core.isolation import STATEMENT_CHECKS
 from memoradb.core.origin import Origin
 from memoradb.core.retry import run_retried

@@ -8,9 +8,9 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from msgspec import Struct
 
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.forks import reset_in_children
-from memoradb.core.locks import SectionLock
 
 Task: TypeAlias = Literal[
     "checkpoint",

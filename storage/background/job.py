@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from msgspec import Struct
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.greenlets import yield_in_checks
+from memoradb.core.concurrency.locks import SectionCondition
 from memoradb.core.errors import DatabaseClosed
-from memoradb.core.forks import reset_in_children
-from memoradb.core.greenlets import yield_in_checks
-from memoradb.core.heap import give_back_own_arena
-from memoradb.core.locks import SectionCondition
+from memoradb.core.ram.heap import give_back_own_arena
 from memoradb.core.retry import service_pause_seconds
 
 from .failures import Failure, Task

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from typing import Final
 
 from memoradb.core.clock import Clock, SystemClock, monotonic_ns
+from memoradb.core.concurrency.forks import reset_in_children
 from memoradb.core.errors import DatabaseClosed
-from memoradb.core.forks import reset_in_children
 
 from .failures import BackgroundFailures, Failure
 from .job import Job, Policy, Step

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from memoradb.core import sections
 from memoradb.core.clock import monotonic_ns
-from memoradb.core.forks import reset_in_children
-from memoradb.core.locks import SectionCondition
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.locks import SectionCondition
 
 
 class Timer:

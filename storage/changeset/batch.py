@@ -14,7 +14,7 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     Kind,
@@ -22,9 +22,9 @@ from memoradb.core.columns import (
     packed_values,
     with_packed,
 )
-from memoradb.core.columns import IntArray as Ints
+from memoradb.core.columnar.columns import IntArray as Ints
+from memoradb.core.encoding.serde import decode as decode_value
 from memoradb.core.errors import CorruptionError
-from memoradb.core.serde import decode as decode_value
 from memoradb.core.values import Value
 
 from ..view import Element

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 

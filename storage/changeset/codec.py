@@ -12,13 +12,13 @@ from typing import Any, Final
 import numpy as np
 from msgspec import structs
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.list_columns import TYPED_ROWS_MIN, typed_lists
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.serde import decode as decode_value
+from memoradb.core.encoding.serde import decode_column, encode_packed_column, encode_typed_lists
+from memoradb.core.encoding.serde_values import ListWriter
 from memoradb.core.errors import CorruptionError
-from memoradb.core.list_columns import TYPED_ROWS_MIN, typed_lists
-from memoradb.core.serde import decode as decode_value
-from memoradb.core.serde import decode_column, encode_packed_column, encode_typed_lists
-from memoradb.core.serde_values import ListWriter
 from memoradb.core.values import Value
 
 from ..view import Element, definition_from_value, definition_to_value

@@ -20,20 +20,20 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     Kind,
     ListColumn,
     TypedColumn,
     with_packed,
 )
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.pieces import HUGE, utf8
+from memoradb.core.encoding.packed_vectors import pack
+from memoradb.core.encoding.serde import decode as decode_value
+from memoradb.core.encoding.serde import encode as encode_value
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError
-from memoradb.core.packed_vectors import pack
-from memoradb.core.pieces import HUGE, utf8
-from memoradb.core.serde import decode as decode_value
-from memoradb.core.serde import encode as encode_value
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..view import Element
 from .changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties

@@ -12,10 +12,10 @@ from typing import Final
 
 import msgspec
 
+from memoradb.core.encoding.payloads import contents
 from memoradb.core.errors import CorruptionError, MemoraDBError
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import Origin
-from memoradb.core.payloads import contents
 
 MARK: Final = 0x4F
 """First byte of a payload with an origin. Neither changeset form starts with it."""

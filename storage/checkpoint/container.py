@@ -20,10 +20,10 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
+from memoradb.core.encoding.serde import decode, encode
 from memoradb.core.errors import CorruptionError, StorageError
-from memoradb.core.regions import PAGE_BYTES, is_region
-from memoradb.core.serde import decode, encode
+from memoradb.core.ram.regions import PAGE_BYTES, is_region
 
 from ..disk.data_file import DataFile
 from ..disk.file_format import other_format

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import CorruptionError, DiskFull, StorageError
 
 from ..disk.holds import held_files

@@ -15,10 +15,10 @@ import struct
 from collections.abc import Callable
 from typing import Final, TypeAlias
 
-from memoradb.core.cache import Cache, TinyLfuPolicy
-from memoradb.core.codec import compress, decompress
+from memoradb.core.encoding.codec import compress, decompress
 from memoradb.core.errors import CorruptionError
 from memoradb.core.limits import COLD_CACHE_BYTES
+from memoradb.core.ram.cache import Cache, TinyLfuPolicy
 
 LEVEL: Final = 3
 FIRST_BYTES: Final = 1 << 12

@@ -13,8 +13,8 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from typing import Final, TypeVar
 
-from memoradb.core import sections
-from memoradb.core.cancellation import before_wait, check_cancelled
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import before_wait, check_cancelled
 
 POLL_SECONDS: Final = 0.005
 """Interval at which a reader looks whether a removal has ended."""

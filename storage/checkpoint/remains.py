@@ -14,9 +14,9 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import CorruptionError
+from memoradb.core.numeric.arrays import slots_of
 
 from ..disk.derived import is_derived
 from ..disk.section import chunk_slice

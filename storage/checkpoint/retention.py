@@ -12,10 +12,10 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.periods import DAY_US, UNITS_HINT, parse_period_us
+from memoradb.core.text.byte_sizes import parse_byte_size
+from memoradb.core.text.periods import DAY_US, UNITS_HINT, parse_period_us
 
 STORED: Final = "history"
 """Name of the graph note with the store's own setting. Releases up to 0.8.0 ignore it, and by default keep all."""

@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 from memoradb.core.errors import StorageError
 
 from .vfs import Vfs

@@ -20,9 +20,9 @@ from weakref import WeakValueDictionary, finalize
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.codec import compress, crc32c, decompress
+from memoradb.core.encoding.codec import compress, crc32c, decompress
+from memoradb.core.encoding.keys import NONCE_BYTES, TAG_BYTES, random_bytes
 from memoradb.core.errors import ConfigurationError, CorruptionError
-from memoradb.core.keys import NONCE_BYTES, TAG_BYTES, random_bytes
 
 PAYLOAD_MARK: Final = b"E"
 FILE_MAGIC: Final = b"MEMORENC"

@@ -9,7 +9,7 @@ from typing import Any
 
 from numpy.typing import DTypeLike, NDArray
 
-from memoradb.core.regions import CHUNK_ROWS, allocate
+from memoradb.core.ram.regions import CHUNK_ROWS, allocate
 
 from .data_file import DataFile
 from .loads import LOADS

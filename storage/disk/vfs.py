@@ -12,9 +12,9 @@ from collections.abc import Generator, Iterable
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
-from memoradb.core import mappings
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
 from memoradb.core.lock_file import DirectoryLock, LockFile, LockHeld
+from memoradb.core.ram import mappings
 
 _ZEROS: Final = bytes(1 << 20)
 _REPLACE_PAUSES_SECONDS: Final = (0.001, 0.004, 0.015, 0.06, 0.25)

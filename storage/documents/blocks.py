@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 from ..disk.section import Section
 from .values import Records

@@ -19,11 +19,11 @@ import msgspec
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import CorruptionError
-from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.locks import SectionLock
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import ENTRY_BYTES
 
 from ..disk.derived import report_damage
 from ..disk.loads import LOADS

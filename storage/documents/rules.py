@@ -13,7 +13,7 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 
 from ..graph.bitmaps import bitmap_of
 from ..view import Direction, Element

@@ -8,8 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import slots_of
 
 from ..graph.bitmaps import bitmap_of
 from ..index.slot_rows import SlotRows

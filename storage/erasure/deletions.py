@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.array_sets import difference_of
 from memoradb.core.spaces import SPACE, digest_of
 from memoradb.core.values import Value
 

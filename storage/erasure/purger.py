@@ -22,9 +22,9 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
-from memoradb.core.cancellation import uninterrupted
+from memoradb.core.concurrency.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
-from memoradb.core.mappings import is_blocked
+from memoradb.core.ram.mappings import is_blocked
 
 from ..background.job import Policy
 from ..checkpoint.beginning import PAST, UNPURGED

@@ -9,9 +9,9 @@ import numpy as np
 from msgspec import Struct, json
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import WriteConflict
+from memoradb.core.numeric.array_sets import difference_of
 from memoradb.core.values import Value
 
 from ..view import ERASURES, Erased

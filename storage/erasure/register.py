@@ -15,9 +15,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from memoradb.core.codec import digest
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.encoding.codec import digest
 from memoradb.core.errors import ArgumentError, StorageError
-from memoradb.core.locks import SectionLock
 
 from ..disk.backup_targets import KnownTarget, forget_target, known_targets, record_target
 from ..disk.vfs import Vfs

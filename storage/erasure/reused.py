@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Protocol
 
-from memoradb.core.array_sets import intersection_of
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.numeric.array_sets import intersection_of
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

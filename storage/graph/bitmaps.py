@@ -9,9 +9,9 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
 
 LOOKUPS_MAX: Final = 300
 """Looking up this many slots takes 55 us, about the fixed cost of a table in ``is_in``."""

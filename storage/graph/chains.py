@@ -12,10 +12,10 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import run_starts
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
-from memoradb.core.growth import grown
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import run_starts
+from memoradb.core.numeric.growth import grown
+from memoradb.core.ram.footprint import ENTRY_BYTES, array_bytes
 
 from .csr import DENSE_ROWS_MAX, NO_SLOTS, Int32Array, sorted_keys
 

@@ -15,11 +15,11 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.builds import build_shared
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.builds import build_shared
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import DELTA_EDGES_MAX
+from memoradb.core.numeric.arrays import slots_of
 
 from ..merge_policy import ENTRIES
 from .adjacency import Adjacency, AdjacencyState, merged

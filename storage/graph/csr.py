@@ -10,10 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import ascending
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import array_bytes
-from memoradb.core.regions import allocate
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import ascending
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.ram.regions import allocate
 
 from ..disk.section import ReadLater, unverified
 from .bitmaps import mask_of

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 DELETIONS_KEPT: Final = 1 << 16
 """The number of deletions that stay listed. Twice as many, the most that are held, take 512 KiB."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray, ragged_positions
-from memoradb.core.footprint import array_bytes
-from memoradb.core.growth import grown
+from memoradb.core.columnar.columns import IntArray, ragged_positions
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.growth import grown
+from memoradb.core.ram.footprint import array_bytes
 
 from .chains import Chains
 from .csr import NO_SLOTS, Int32Array

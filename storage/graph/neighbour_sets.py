@@ -8,9 +8,9 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import is_ascending, run_starts
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.array_sets import union_of
+from memoradb.core.numeric.arrays import is_ascending, run_starts
 
 from ..view import Direction, NeighbourSet
 from .bitmaps import bitmap_of, contained

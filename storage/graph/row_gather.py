@@ -11,8 +11,8 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import IntArray
-from memoradb.core.sparse import row_places, sparse_routine
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.sparse import row_places, sparse_routine
 
 COMPILED_MIN: Final = 64
 """Minimum number of output elements for which the compiled routine beats numpy."""

@@ -14,9 +14,9 @@ from typing import Final
 import numpy as np
 from numpy.typing import DTypeLike
 
-from memoradb.core.arrays import is_ascending, true_positions
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import array_bytes
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import is_ascending, true_positions
+from memoradb.core.ram.footprint import array_bytes
 
 LEVEL_RUNS_MIN: Final = 256
 """The runs below which a level takes in every append. Copying them costs less than the call into numpy."""

@@ -12,8 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from .csr import DENSE_ROWS_MAX, EMPTY_CSR, Building, Csr, Int32Array, fold_csr
 

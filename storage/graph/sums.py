@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, is_run
-from memoradb.core.columns import IntArray
-from memoradb.core.sparse import sparse_routine
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct, is_run
+from memoradb.core.numeric.sparse import sparse_routine
 
 from ..view import Number
 from .csr import DENSE_ROWS_MAX, Csr

@@ -18,10 +18,10 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.codec import crc32c
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import StorageError
-from memoradb.core.locks import SectionLock
 
 from ..changeset import Changeset
 from ..changeset.compact import Shape, shape_of

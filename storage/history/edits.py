@@ -8,9 +8,9 @@ from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.origin import Origin
 
 from ..changeset import Changeset

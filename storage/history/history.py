@@ -9,16 +9,16 @@ from functools import partial
 from itertools import count, takewhile
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from memoradb.core import sections
-from memoradb.core.cache import Cache, LruPolicy
-from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import check_cancelled, uninterrupted
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.locks import SectionCondition, SectionLock
+from memoradb.core.concurrency.queueing import FairSemaphore
+from memoradb.core.concurrency.single_flight import SingleFlight
 from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
-from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_VIEW_BYTES
-from memoradb.core.locks import SectionCondition, SectionLock
-from memoradb.core.queueing import FairSemaphore
-from memoradb.core.single_flight import SingleFlight
+from memoradb.core.ram.cache import Cache, LruPolicy
 from memoradb.core.spaces import Spaces
 
 from ..changeset import Changeset

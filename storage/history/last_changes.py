@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Iterator
 from operator import itemgetter
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 
 from ..changeset import Changeset
 from ..view import Element

@@ -10,8 +10,8 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core import sections
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import BackupError, CorruptionError, HistoryUnavailable, StorageError
 from memoradb.core.limits import HISTORY_MARK_RECORDS
 

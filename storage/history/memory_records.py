@@ -11,11 +11,11 @@ from itertools import islice
 
 from msgspec.structs import replace
 
-from memoradb.core import sections
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.footprint import column_bytes
 from memoradb.core.limits import HISTORY_MEMORY_BYTES
+from memoradb.core.ram.footprint import column_bytes
 
 from ..changeset import Changeset, encode
 from ..changeset.origin import encode_origin

@@ -13,10 +13,10 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap64
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.encoding.payloads import contents
+from memoradb.core.numeric.array_sets import union_of
 from memoradb.core.origin import FINGERPRINT, PARTIAL_ANSWER, Origin
-from memoradb.core.payloads import contents
 
 from ..changeset import Changeset, NewNodes, NewRelationships, decode, encode
 from ..changeset.origin import decode_origin, encode_origin, join, split

@@ -6,7 +6,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.locks import SectionLock
 
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay

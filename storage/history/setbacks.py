@@ -14,7 +14,7 @@ from msgspec import Struct
 
 from memoradb.core.clock import SKEW_US_MAX
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

@@ -9,10 +9,10 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.origin import Origin
-from memoradb.core.stored_equality import is_same
+from memoradb.core.scalars.stored_equality import is_same
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

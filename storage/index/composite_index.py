@@ -14,11 +14,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, distinct_pairs
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
-from memoradb.core.footprint import NUMBER_BYTES
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct, distinct_pairs
+from memoradb.core.ram.footprint import NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 

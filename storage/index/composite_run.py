@@ -17,10 +17,10 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import array_bytes
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
 from ..properties.string_order import inverse

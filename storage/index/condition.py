@@ -11,8 +11,8 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
+from memoradb.core.scalars.spatial import Point, distance, within_box
 from memoradb.core.semantics import compare, contains, ends_with, equals, starts_with
-from memoradb.core.spatial import Point, distance, within_box
 from memoradb.core.values import Value
 
 from ..view import RangeBound

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 
 from ..changeset import Changeset, NewNodes
 from ..graph.bitmaps import contained

@@ -10,13 +10,21 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, StringColumn, TypedColumn, packed_values
-from memoradb.core.packed_vectors import Packed
+from memoradb.core.columnar.columns import (
+    BoolArray,
+    Column,
+    FloatArray,
+    IntArray,
+    StringColumn,
+    TypedColumn,
+    packed_values,
+)
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.encoding.packed_vectors import Packed
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.core.semantics import equivalence_key
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 _PLAIN: Final = frozenset((int, str, NoneType, Packed))
 """Types whose values have the same index key if Python finds them equal."""
@@ -74,7 +82,7 @@ def without_unchanged(old: Entries, new: Entries) -> tuple[Entries, Entries]:
 def differing(old: Column, new: Column) -> BoolArray:
     """Return a mask of the rows whose index keys may differ. The others are certain to be the same.
 
-    >>> from memoradb.core.columns import lift
+    >>> from memoradb.core.columnar.columns import lift
     >>> differing(lift([1, 1, None, "a"]), lift([1, True, None, "b"])).tolist()
     [False, True, False, True]
     """

@@ -21,11 +21,11 @@ from msgspec import Struct, field
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.builds import build_shared
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
-from memoradb.core.footprint import array_bytes
+from memoradb.core.columnar.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.concurrency.builds import build_shared
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import array_bytes
 from memoradb.core.semantics import order_key
 from memoradb.core.values import Value
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

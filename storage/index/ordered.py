@@ -15,9 +15,9 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import slots_of
 
 from ..graph.bitmaps import bitmap_of
 from .rebuilt import RebuiltIndex

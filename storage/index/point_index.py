@@ -17,10 +17,10 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
-from memoradb.core.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
+from memoradb.core.columnar.columns import Column, ConstantColumn, FloatArray, IntArray
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.ram.footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
+from memoradb.core.scalars.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained

@@ -21,13 +21,13 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import before_wait, check_cancelled, uninterrupted
-from memoradb.core.columns import Column, IntArray, concat, lift
+from memoradb.core.columnar.columns import Column, IntArray, concat, lift
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import before_wait, check_cancelled, uninterrupted
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import SnapshotTooOld
-from memoradb.core.locks import SectionLock
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..disk.section import Section

@@ -16,12 +16,12 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.builds import build_shared
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.pieces import ITEMS, checked, paced_sorted
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.builds import build_shared
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import ITEMS, checked, paced_sorted
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import ENTRY_BYTES
 
 from ..merge_policy import ENTRIES
 from .interval import Interval

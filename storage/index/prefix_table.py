@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.ram.footprint import ENTRY_BYTES
 
 from .postings import Held, Postings
 

@@ -22,12 +22,21 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
-from memoradb.core.footprint import NUMBER_BYTES
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    StringColumn,
+    TypedColumn,
+    lift,
+)
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.ram.footprint import NUMBER_BYTES
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
-from memoradb.core.temporal_columns import KINDS
+from memoradb.core.temporal.columns import KINDS
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of

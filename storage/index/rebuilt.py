@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import uninterrupted
-from memoradb.core.columns import Column, IntArray
-from memoradb.core.locks import SectionLock
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.concurrency.cancellation import uninterrupted
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

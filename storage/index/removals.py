@@ -7,7 +7,7 @@ from operator import itemgetter
 
 from pyroaring import BitMap
 
-from memoradb.core.footprint import bitmap_bytes
+from memoradb.core.ram.footprint import bitmap_bytes
 
 
 class Removals:

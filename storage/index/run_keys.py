@@ -10,10 +10,10 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.calendar import DAY_NS, SECOND_NS
-from memoradb.core.columns import Column, Kind, TypedColumn
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.columnar.columns import Column, Kind, TypedColumn
+from memoradb.core.temporal.calendar import DAY_NS, SECOND_NS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.values import Value
 
 _SECONDS_MAX: Final = (1 << 62) // SECOND_NS

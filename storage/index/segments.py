@@ -16,10 +16,10 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, Dictionary, IntArray
+from memoradb.core.columnar.columns import Column, ConstantColumn, Dictionary, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.values import Value
 
 from ..disk.section import Section

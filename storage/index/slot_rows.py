@@ -11,9 +11,9 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, largest
-from memoradb.core.columns import IntArray
-from memoradb.core.growth import grown
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct, largest
+from memoradb.core.numeric.growth import grown
 
 PAGE_BITS: Final = 7
 """A page has 128 slots. An element that is alone in it takes 512 bytes, and the directory a byte for 32 slots."""

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from msgspec import Struct
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from .interval import Interval
 

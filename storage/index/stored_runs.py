@@ -12,8 +12,8 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import Column, StringColumn
+from memoradb.core.columnar.columns import Column, StringColumn
+from memoradb.core.numeric.array_sets import is_in
 
 from ..disk.derived import verified
 from ..disk.section import Section

@@ -16,10 +16,10 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray
-from memoradb.core.footprint import array_bytes, bitmap_bytes
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import distinct, slots_of
+from memoradb.core.ram.footprint import array_bytes, bitmap_bytes
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

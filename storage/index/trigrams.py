@@ -13,9 +13,9 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.core.values import Value
 
 from .segments import Arrays, Segment

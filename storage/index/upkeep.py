@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from operator import itemgetter
 
-from memoradb.core.payloads import contents
+from memoradb.core.encoding.payloads import contents
 
 from ..disk.vfs import Vfs
 from .place import place_before

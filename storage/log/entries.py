@@ -11,8 +11,8 @@ from array import array
 from collections.abc import Callable
 from typing import Final
 
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import CorruptionError, StorageError
-from memoradb.core.locks import SectionLock
 
 from ..disk.vfs import Vfs
 from .place import place_of

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from typing import Final
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.outcomes import overdue
 
 IDLE_SECONDS: Final = 0.02

@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator
 
 from msgspec import Struct
 
-from memoradb.core.codec import decompress_in_pieces
+from memoradb.core.encoding.codec import decompress_in_pieces
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.vfs import Vfs

@@ -31,9 +31,9 @@ from typing import Final, cast
 
 import msgspec
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
+from memoradb.core.encoding.payloads import CONTENTS_AT, REPLACES
 from memoradb.core.limits import RECORD_BYTES_MAX
-from memoradb.core.payloads import CONTENTS_AT, REPLACES
 
 _BODY: Final = struct.Struct("<BHIIQQQQQQQ16sI")
 _BODY_AT: Final = 5

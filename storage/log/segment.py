@@ -22,8 +22,8 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core import codec
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding import codec
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.file_format import other_format

@@ -17,7 +17,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import CorruptionError
 
 from ..disk.file_format import other_format

@@ -15,10 +15,10 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency.pieces import HUGE
 from memoradb.core.errors import ConfigurationError, DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 from memoradb.core.outcomes import overdue
-from memoradb.core.pieces import HUGE
 
 from ..disk.vfs import File, Vfs
 from .archive import Archive

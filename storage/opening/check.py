@@ -28,7 +28,7 @@ from typing import Final, TypeAlias
 from msgspec import Struct, field
 
 from memoradb.core.errors import CorruptionError, MemoraDBError
-from memoradb.core.mappings import unmap_unused
+from memoradb.core.ram.mappings import unmap_unused
 
 from ..changeset import Changeset, decode
 from ..checkpoint.beginning import PAST

@@ -15,10 +15,10 @@ from typing import TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.codec import digest
-from memoradb.core.columns import Column, IntArray
-from memoradb.core.pieces import ITEMS, slices
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.concurrency.pieces import ITEMS, slices
+from memoradb.core.encoding.codec import digest
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.core.semantics import is_equal_to_itself
 
 from ..disk.derived import verified

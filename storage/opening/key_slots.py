@@ -14,9 +14,9 @@ from typing import Final
 
 import msgspec
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
+from memoradb.core.encoding.keys import KeySource, random_bytes, seal, stretched, unseal
 from memoradb.core.errors import ConfigurationError, CorruptionError
-from memoradb.core.keys import KeySource, random_bytes, seal, stretched, unseal
 
 from ..disk.cipher import Cipher
 from ..disk.vfs import Vfs

@@ -25,9 +25,9 @@ import msgspec
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core import calendar
 from memoradb.core.errors import ArgumentError, CorruptionError, ForeignDirectory, MemoraDBError, StorageError
 from memoradb.core.limits import SEGMENT_BYTES_FIRST
+from memoradb.core.temporal import calendar
 
 from ..checkpoint.contents import dump
 from ..checkpoint.files import write_checkpoint

@@ -13,8 +13,8 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.core.semantics import equivalence_key
 
 from ..text.fulltext import FulltextIndex

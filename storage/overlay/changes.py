@@ -13,7 +13,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.columns import Column, IntArray, concat, take_or_null
+from memoradb.core.columnar.columns import Column, IntArray, concat, take_or_null
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value

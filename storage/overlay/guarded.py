@@ -8,11 +8,11 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import slots_of
 from memoradb.core.caller import outside_spaces
-from memoradb.core.columns import Column, ConstantColumn, IntArray, lift
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, lift
 from memoradb.core.errors import MemQLError
+from memoradb.core.numeric.array_sets import union_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import ALL, SPACE, Spaces
 from memoradb.core.values import Value
 

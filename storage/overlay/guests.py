@@ -13,9 +13,9 @@ from contextlib import contextmanager
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import TransactionError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import ALL, SPACE, Spaces
 from memoradb.core.values import Value
 

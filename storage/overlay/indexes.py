@@ -16,12 +16,12 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import ITEMS, checked
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.pieces import ITEMS, checked
+from memoradb.core.numeric.array_sets import union_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of, contained

@@ -10,9 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     ConstantColumn,
     IntArray,
@@ -24,16 +22,18 @@ from memoradb.core.columns import (
     packed,
     packed_values,
 )
+from memoradb.core.columnar.list_columns import TYPED_ROWS_MIN, typed_lists
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
 from memoradb.core.errors import DeleteConnectedNode, EntityNotFound, SchemaError, TypeMismatch
-from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import PROPERTY_KEY_MAX
-from memoradb.core.list_columns import TYPED_ROWS_MIN, typed_lists
+from memoradb.core.numeric.array_sets import union_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.origin import Origin
+from memoradb.core.ram.footprint import value_bytes
 from memoradb.core.semantics import check_storable, is_property_key
-from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.text_column import TextColumn
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..graph.bitmaps import bitmap_of

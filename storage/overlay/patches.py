@@ -8,7 +8,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -18,9 +18,9 @@ from memoradb.core.columns import (
     lift,
     with_packed,
 )
-from memoradb.core.list_columns import TypedLists
-from memoradb.core.pieces import paced
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.list_columns import TypedLists
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained

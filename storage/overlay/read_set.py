@@ -27,8 +27,8 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import is_run
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.numeric.arrays import is_run
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.values import Value
 

@@ -17,9 +17,9 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.name_sets import NameSets
 from memoradb.core.errors import ConstraintError
-from memoradb.core.name_sets import NameSets
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value

@@ -10,13 +10,13 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, lift, packed, with_packed
-from memoradb.core.packed_vectors import Packed
-from memoradb.core.stored_equality import are_same, is_same
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, ListColumn, lift, packed, with_packed
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.packed_vectors import Packed
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.scalars.stored_equality import are_same, is_same
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from ..graph.bitmaps import below, bitmap_of, contained

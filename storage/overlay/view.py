@@ -11,8 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -21,10 +20,11 @@ from memoradb.core.columns import (
     concat,
     lift,
 )
+from memoradb.core.columnar.name_sets import NameSets
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.encoding.packed_vectors import unpacked
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.name_sets import NameSets
-from memoradb.core.packed_vectors import unpacked
-from memoradb.core.pieces import checked
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 

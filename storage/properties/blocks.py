@@ -14,8 +14,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import is_run
-from memoradb.core.columns import Column, ConstantColumn, IntArray, concat
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, concat
+from memoradb.core.numeric.arrays import is_run
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of
@@ -86,7 +86,7 @@ class Block:
 def in_slot_order(parts: Sequence[Part]) -> Part:
     """Return the distinct slots of some parts in ascending order, each with its last value.
 
-    >>> from memoradb.core.columns import lift
+    >>> from memoradb.core.columnar.columns import lift
     >>> in_slot_order([(np.array([7, 2]), lift([1, 2])), (np.array([7]), lift([3]))])
     (array([2, 7]), TypedColumn(INTEGER, [2, 3]))
     """

@@ -16,11 +16,11 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, ListColumn, RaggedColumn, packed_values
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, RaggedColumn, packed_values
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.packed_vectors import PACKABLE, pack, unpacked
 from memoradb.core.errors import CorruptionError
-from memoradb.core.footprint import bitmap_bytes
-from memoradb.core.packed_vectors import PACKABLE, pack, unpacked
+from memoradb.core.ram.footprint import bitmap_bytes
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater

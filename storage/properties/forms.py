@@ -10,7 +10,7 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,
@@ -21,9 +21,10 @@ from memoradb.core.columns import (
     TypedColumn,
     lift,
 )
-from memoradb.core.list_columns import TypedLists, is_typed_list
-from memoradb.core.regions import allocate
-from memoradb.core.temporal_columns import (
+from memoradb.core.columnar.list_columns import TypedLists, is_typed_list
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.ram.regions import allocate
+from memoradb.core.temporal.columns import (
     DTYPES,
     KINDS,
     TYPES,
@@ -33,9 +34,8 @@ from memoradb.core.temporal_columns import (
     numbers_of,
     valid,
 )
-from memoradb.core.text_column import TextColumn
+from memoradb.core.temporal.zones import ZoneDictionary
 from memoradb.core.values import Value
-from memoradb.core.zones import ZoneDictionary
 
 from ..disk.loads import LOADS
 from ..disk.section import Section, assembled, chunk_slice, place

@@ -19,8 +19,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import all_true, distinct, extremes, largest, narrowest_type, run_starts
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     SHARED_ITEMS_MIN,
     BoolArray,
     CodedLists,
@@ -31,10 +30,11 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.footprint import array_bytes
-from memoradb.core.growth import grown
-from memoradb.core.list_columns import TypedLists, offsets_of
-from memoradb.core.regions import CHUNK_ROWS, allocate, is_region
+from memoradb.core.columnar.list_columns import TypedLists, offsets_of
+from memoradb.core.numeric.arrays import all_true, distinct, extremes, largest, narrowest_type, run_starts
+from memoradb.core.numeric.growth import grown
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.ram.regions import CHUNK_ROWS, allocate, is_region
 from memoradb.core.values import Value
 
 from ..disk.loads import LOADS

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core import sections
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency import sections
+from memoradb.core.numeric.arrays import distinct
 
 from ..graph.bitmaps import bitmap_of
 

@@ -9,10 +9,10 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import is_run, slots_of
-from memoradb.core.columns import Column, IntArray, ListColumn, RaggedColumn, TypedColumn, lift, take_or_null
-from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.vector_columns import VectorColumn
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, RaggedColumn, TypedColumn, lift, take_or_null
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.numeric.arrays import is_run, slots_of
+from memoradb.core.temporal.columns import TemporalColumn
 
 from .forms import Form, form_for, form_of, started
 from .pieces import BULK_BYTES

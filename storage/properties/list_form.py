@@ -11,9 +11,9 @@ from typing import Any, Final
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, IntArray, StringColumn
-from memoradb.core.footprint import NUMBER_BYTES
-from memoradb.core.list_columns import ITEMS_MAX, TypedLists
+from memoradb.core.columnar.columns import Column, IntArray, StringColumn
+from memoradb.core.columnar.list_columns import ITEMS_MAX, TypedLists
+from memoradb.core.ram.footprint import NUMBER_BYTES
 from memoradb.core.values import Value
 
 from .forms import State, fits

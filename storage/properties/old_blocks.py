@@ -16,7 +16,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.columns import ConstantColumn, IntArray
+from memoradb.core.columnar.columns import ConstantColumn, IntArray
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained

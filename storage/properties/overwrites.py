@@ -21,9 +21,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, is_run, slots_of
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     IntArray,
@@ -32,10 +30,12 @@ from memoradb.core.columns import (
     lift,
     with_packed,
 )
-from memoradb.core.packed_vectors import Packed
-from memoradb.core.temporal_columns import TemporalColumn, with_zones
+from memoradb.core.columnar.vector_columns import VectorColumn, vector_column
+from memoradb.core.encoding.packed_vectors import Packed
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct, is_run, slots_of
+from memoradb.core.temporal.columns import TemporalColumn, with_zones
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn, vector_column
 
 from ..graph.bitmaps import bitmap_of
 from .blocks import LOOKED_UP_MAX, Block, spliced

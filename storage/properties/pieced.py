@@ -13,9 +13,9 @@ from typing import Any, Final, TypeAlias, overload
 
 import numpy as np
 
-from memoradb.core.cache import Cache, TinyLfuPolicy
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.limits import DECODED_CACHE_BYTES
+from memoradb.core.ram.cache import Cache, TinyLfuPolicy
 from memoradb.core.values import Value
 
 from .extents import Extent

@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.columns import BoolArray, IntArray, ListColumn
-from memoradb.core.serde import decode, encode, encode_column
+from memoradb.core.columnar.columns import BoolArray, IntArray, ListColumn
+from memoradb.core.encoding.serde import decode, encode, encode_column
 from memoradb.core.values import Value
 
 from ..disk.section import Section, chunk_slice, chunks_of, consecutive

@@ -12,8 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.ram.footprint import ENTRY_BYTES, array_bytes
 
 NO_ROW: Final = 1 << 40
 """The row of a slot that has none. It is beyond every array, and so reads as null."""

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray, StringColumn
-from memoradb.core.encoded_order import DECODED_MAX, sorted_positions
-from memoradb.core.encoded_strings import EncodedStrings
-from memoradb.core.pieces import ITEMS, paced_sorted, slices
+from memoradb.core.columnar.columns import IntArray, StringColumn
+from memoradb.core.columnar.encoded_order import DECODED_MAX, sorted_positions
+from memoradb.core.columnar.encoded_strings import EncodedStrings
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import ITEMS, paced_sorted, slices
+from memoradb.core.numeric.arrays import distinct
 
 from ..disk.derived import verified
 from ..disk.loads import LOADS

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, TypeAlias
 from pyroaring import BitMap
 
 from memoradb.core.clock import Clock
-from memoradb.core.columns import Column, ListColumn, RaggedColumn, StringColumn
-from memoradb.core.footprint import column_bytes, stored_values_bytes, value_bytes
+from memoradb.core.columnar.columns import Column, ListColumn, RaggedColumn, StringColumn
+from memoradb.core.concurrency.pieces import spend
 from memoradb.core.limits import UNDO_AGE_MS_MAX, UNDO_BYTES_MAX
-from memoradb.core.pieces import spend
+from memoradb.core.ram.footprint import column_bytes, stored_values_bytes, value_bytes
 from memoradb.core.values import Value
 
 from .dictionary import StringDictionary

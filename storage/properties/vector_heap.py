@@ -18,14 +18,14 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn
-from memoradb.core.growth import grown
-from memoradb.core.packed_vectors import VECTOR, Layout, Packed
-from memoradb.core.regions import allocate
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, ListColumn
+from memoradb.core.columnar.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
+from memoradb.core.encoding.packed_vectors import VECTOR, Layout, Packed
+from memoradb.core.numeric.arrays import distinct, slots_of
+from memoradb.core.numeric.growth import grown
+from memoradb.core.ram.regions import allocate
+from memoradb.core.scalars.vectors import NONZERO_MIN, Vector
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
-from memoradb.core.vectors import NONZERO_MIN, Vector
 
 from ..disk.section import ReadLater, Section
 from ..merge_policy import MergePolicy

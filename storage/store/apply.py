@@ -11,12 +11,12 @@ from collections.abc import Mapping
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import LimitError, WriteConflict
 from memoradb.core.limits import SLOTS_MAX
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
 
 from ..changeset import Changeset, NewNodes, NewRelationships
 from ..graph.bitmaps import bitmap_of

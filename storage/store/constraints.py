@@ -15,12 +15,12 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray, concat
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, concat
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ConstraintError, ExistenceViolation, TypeViolation, UniqueViolation
-from memoradb.core.property_type import PropertyType
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.scalars.property_type import PropertyType
 from memoradb.core.semantics import is_equal_to_itself, type_name
 from memoradb.core.values import Value
 

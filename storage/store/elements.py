@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 from ..graph.bitmaps import contained
 from ..view import (

@@ -13,8 +13,8 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_of
 from memoradb.core.errors import CorruptionError
+from memoradb.core.numeric.arrays import run_of
 
 from ..graph.bitmaps import below, bitmap_of
 from ..view import Element, EndsLabelled, Fact, HasTypes, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from typing import Final
 
 from memoradb.core.clock import monotonic_ns
-from memoradb.core.forks import reset_in_children
-from memoradb.core.machine import usable_cores
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.host.machine import usable_cores
 
 WINDOW_NS: Final = 200_000_000
 """Minimum time over which the other work is measured. It is several times the interval at which builds report."""

@@ -21,14 +21,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
-from memoradb.core.builds import await_build
-from memoradb.core.cancellation import CURRENT
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray
+from memoradb.core.concurrency.builds import await_build
+from memoradb.core.concurrency.cancellation import CURRENT
 from memoradb.core.errors import StorageError, TransactionError
-from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import DELTA_EDGES_MAX
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.ram.footprint import bitmap_bytes
 from memoradb.core.values import Value
 
 from ..documents.index import DocumentIndex

@@ -13,11 +13,11 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import counted, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import counted, slots_of
 from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHHELD, Spaces, SpaceSet
 from memoradb.core.values import Value
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from msgspec import Struct
 
 from memoradb.core import limits
-from memoradb.core.footprint import bitmap_bytes
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.ram.footprint import bitmap_bytes
 
 from ..view import Direction, NeighbourSet
 

@@ -17,12 +17,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from weakref import ref
 
-from memoradb.core.cancellation import CURRENT, check_cancelled, while_waiting
+from memoradb.core.concurrency.cancellation import CURRENT, check_cancelled, while_waiting
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.greenlets import Yielding
+from memoradb.core.concurrency.locks import SectionCondition
 from memoradb.core.errors import Cancelled, SnapshotTooOld
-from memoradb.core.forks import reset_in_children
-from memoradb.core.greenlets import Yielding
-from memoradb.core.heap import give_back_freed_memory
-from memoradb.core.locks import SectionCondition
+from memoradb.core.ram.heap import give_back_freed_memory
 
 from ..background.job import Job, Policy, Step
 from ..background.supervisor import Supervisor

@@ -9,10 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import is_run
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.columnar.name_sets import NameSets
 from memoradb.core.limits import BATCH_ROWS
-from memoradb.core.name_sets import NameSets
+from memoradb.core.numeric.arrays import is_run
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..view import Element

@@ -12,9 +12,9 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
 
 from ..graph.adjacency import FEW_EDGES, FEW_SOURCES
 from ..graph.neighbour_sets import changed, incident, set_of, set_of_few

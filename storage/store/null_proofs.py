@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.numeric.arrays import slots_of
 
 from ..graph.bitmaps import bitmap_of
 from ..view import Element

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from pyroaring import BitMap
 
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.core.errors import SnapshotTooOld
 
 from ..graph.bitmaps import contained, looked_up, mask_of

@@ -8,11 +8,11 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, RaggedColumn, concat, lift
-from memoradb.core.pieces import checked
-from memoradb.core.text_column import TextColumn
-from memoradb.core.vector_columns import VectorColumn
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, RaggedColumn, concat, lift
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetProperties
 from ..properties.column import PropertyColumn

@@ -8,9 +8,9 @@ from weakref import ref
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
-from memoradb.core.name_sets import NameSets
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, IntArray
+from memoradb.core.columnar.name_sets import NameSets
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below

@@ -12,9 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import all_true, distinct, slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import all_true, distinct, slots_of
 
 from ..graph.adjacency import AdjacencyState, Listed, list_hops
 from ..graph.bitmaps import contained, slots_except

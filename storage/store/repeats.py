@@ -8,9 +8,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, StringColumn
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.core.semantics import equivalence_key
 
 from ..index.run_keys import keys_of
@@ -24,7 +24,7 @@ _OWN_KEYS: Final = frozenset((int, str, NoneType))
 def may_repeat(columns: Sequence[Column]) -> BoolArray:
     """Return a mask that includes each row without nulls whose values are equivalent to those of another row.
 
-    >>> from memoradb.core.columns import lift
+    >>> from memoradb.core.columnar.columns import lift
     >>> may_repeat([lift([1, 2, 1.0, None, None])]).tolist()
     [True, False, True, False, False]
     """

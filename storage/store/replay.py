@@ -14,11 +14,11 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ListColumn
-from memoradb.core.columns import IntArray as Ints
+from memoradb.core.columnar.columns import Column, ListColumn
+from memoradb.core.columnar.columns import IntArray as Ints
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import CorruptionError
+from memoradb.core.numeric.arrays import distinct
 
 from ..changeset import Changeset, decode
 from ..changeset.batch import Batch, Created, Merged, Values, can_merge, column_of

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, overload
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct_pairs, slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct_pairs, slots_of
 from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value

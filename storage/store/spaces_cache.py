@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from memoradb.core import limits
-from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.ram.cache import Cache, LruPolicy
 
 
 class SpacesCache(Cache[tuple[type, Hashable], Any]):

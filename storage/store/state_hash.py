@@ -16,14 +16,14 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     ConstantColumn,
     IntArray,
     lift,
 )
-from memoradb.core.serde import encode, encode_column
-from memoradb.core.vector_columns import VectorColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.encoding.serde import encode, encode_column
+from memoradb.core.numeric.arrays import distinct, slots_of
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..view import Element, definition_to_value

@@ -17,10 +17,10 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_of, slots_of
-from memoradb.core.cancellation import CURRENT, check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray
-from memoradb.core.steps import StepSize
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray
+from memoradb.core.concurrency.cancellation import CURRENT, check_cancelled
+from memoradb.core.concurrency.steps import StepSize
+from memoradb.core.numeric.arrays import run_of, slots_of
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
 from ..graph.bitmaps import bitmap_of, contained

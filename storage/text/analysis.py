@@ -13,7 +13,7 @@ from itertools import chain
 from operator import attrgetter, iconcat
 from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 
 from ..merge_policy import ENTRIES
 from . import stemming

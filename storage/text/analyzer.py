@@ -10,10 +10,10 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.codec import digest
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.encoding.codec import digest
+from memoradb.core.encoding.serde import encode
 from memoradb.core.errors import ArgumentError
-from memoradb.core.pieces import checked
-from memoradb.core.serde import encode
 
 from . import orthography
 from .analysis import (

@@ -12,10 +12,10 @@ from typing import Final, Literal, TypeAlias
 import numpy as np
 
 from memoradb.core import limits
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import spend
 from memoradb.core.errors import LimitError
-from memoradb.core.pieces import spend
 
 from .letters import Letters
 

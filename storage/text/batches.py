@@ -13,9 +13,9 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray, ragged_positions
-from memoradb.core.pieces import checked, slices
+from memoradb.core.columnar.columns import IntArray, ragged_positions
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, slices
 from memoradb.core.values import Value
 
 from .dictionaries import Vocabulary

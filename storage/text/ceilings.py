@@ -11,8 +11,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
 
 from .corpus import Corpus, Postings
 from .links import Neighbourhood

@@ -12,7 +12,7 @@ from itertools import filterfalse
 from string import ascii_letters, digits
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .stop_words import STOP_LISTS
 from .tokens import blanks_except, normalized, split_at

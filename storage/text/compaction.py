@@ -14,7 +14,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray
+from memoradb.core.columnar.columns import BoolArray
 
 from ..merge_policy import VALUES
 from ..properties.budget import Budget

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from memoradb.core.builds import build_shared
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import ENTRY_BYTES, value_bytes
-from memoradb.core.locks import SectionLock
-from memoradb.core.pieces import ITEMS, paced, paced_sorted, slices
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.builds import build_shared
+from memoradb.core.concurrency.locks import SectionLock
+from memoradb.core.concurrency.pieces import ITEMS, paced, paced_sorted, slices
+from memoradb.core.ram.footprint import ENTRY_BYTES, value_bytes
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 

@@ -7,11 +7,11 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.allocation import require
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.footprint import array_bytes
-from memoradb.core.pieces import paced
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.scalars.allocation import require
 
 from .segment import Numbers
 

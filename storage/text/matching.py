@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.allocation import require
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.pieces import checked, paced
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, paced
+from memoradb.core.scalars.allocation import require
 
 from ..graph.bitmaps import bitmap_of, contained
 from .analysis import is_unspaced

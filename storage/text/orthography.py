@@ -13,7 +13,7 @@ import unicodedata
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .stemming import snowball
 

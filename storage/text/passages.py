@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, TypeAlias
 
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.pieces import CHARACTERS
-from memoradb.core.strings import at_word_breaks
+from memoradb.core.concurrency.pieces import CHARACTERS
+from memoradb.core.scalars.strings import at_word_breaks
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .unspaced import UNSPACED
 

@@ -13,9 +13,9 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
 
 from .analysis import is_unspaced
 from .automaton import ANY_LETTER, ANYTHING, Expressions

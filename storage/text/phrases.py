@@ -11,8 +11,8 @@ from functools import partial, reduce
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from .analysis import Analyzer, Terms, is_unspaced
 from .corpus import Corpus, Counts

@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final, TypeAlias
 
-from memoradb.core.pieces import paced
+from memoradb.core.concurrency.pieces import paced
 from memoradb.core.values import Value
 
 from ..changeset import Changeset

@@ -11,11 +11,11 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import array_bytes
-from memoradb.core.pieces import ITEMS, paced, paced_sorted
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import ITEMS, paced, paced_sorted
+from memoradb.core.numeric.arrays import distinct, slots_of
+from memoradb.core.ram.footprint import array_bytes
 
 from ..disk.loads import LOADS
 from ..graph.bitmaps import bitmap_of, contained, mask_of

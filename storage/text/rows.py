@@ -14,9 +14,9 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
-from memoradb.core.growth import CAPACITY_MIN
-from memoradb.core.regions import allocate, is_region
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.growth import CAPACITY_MIN
+from memoradb.core.ram.regions import allocate, is_region
 
 from ..disk.derived import try_loading
 from ..disk.section import Section, place

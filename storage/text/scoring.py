@@ -15,10 +15,10 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import checked, slices
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, slices
+from memoradb.core.numeric.arrays import run_starts
 
 from .ceilings import LEVELS, Ceilings
 from .corpus import COMMON, Corpus, Postings

@@ -17,12 +17,12 @@ from msgspec import Struct
 from msgspec.structs import asdict, astuple, replace
 from numpy.typing import NDArray
 
-from memoradb.core.allocation import require
-from memoradb.core.arrays import distinct, run_starts
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, IntArray, ragged_positions
-from memoradb.core.footprint import array_bytes
-from memoradb.core.pieces import in_runs
+from memoradb.core.columnar.columns import BoolArray, IntArray, ragged_positions
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import in_runs
+from memoradb.core.numeric.arrays import distinct, run_starts
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.scalars.allocation import require
 
 from ..disk.section import Section
 from ..merge_policy import ENTRIES, MergePolicy

@@ -14,10 +14,10 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, ListColumn
-from memoradb.core.pieces import paced
-from memoradb.core.serde import decode_column, encode_column
+from memoradb.core.columnar.columns import BoolArray, ListColumn
+from memoradb.core.concurrency.pieces import paced
+from memoradb.core.encoding.serde import decode_column, encode_column
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater, Section

@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from functools import cache, cached_property
 from typing import Final
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 PIECE: Final = 2_048
 """Characters analysed between checks for cancellation. A longer word is cut."""

@@ -11,7 +11,7 @@ import unicodedata
 from operator import add
 from typing import Final
 
-from memoradb.core.lazy_patterns import lazy_pattern
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 UNSPACED: Final = lazy_pattern(
     "["

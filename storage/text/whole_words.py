@@ -16,9 +16,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.lazy_patterns import lazy_pattern
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
+from memoradb.core.numeric.arrays import distinct
+from memoradb.core.text.lazy_patterns import lazy_pattern
 
 from .analysis import Analyzer, ClosedForm
 from .corpus import K1, Corpus, Counts, Postings, idf

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray
-from memoradb.core.locks import SectionLock
+from memoradb.core.columnar.columns import BoolArray
+from memoradb.core.concurrency.locks import SectionLock
 
 from ..disk.derived import verified
 from ..disk.section import Section

@@ -18,7 +18,7 @@ from typing import Final, TypeAlias
 from pyroaring import BitMap
 
 from memoradb.core.clock import Clock
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.spaces import Spaces
 
 from ..view import Element

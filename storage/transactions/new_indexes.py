@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.numeric.arrays import slots_of
 
 from ..changeset import Changeset
 from ..index.index import Index

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, TypedColumn
+from memoradb.core.columnar.columns import Column, IntArray, TypedColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import LimitError
 from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.numeric.arrays import distinct, slots_of
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.spaces import DEFAULT_SPACE, SPACE
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
-from memoradb.core.vectors import Vector
 
 from ..changeset import Changeset
 from ..view import ERASURES, Direction, Element, GraphView

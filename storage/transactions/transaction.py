@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, Final, cast
 
 import msgspec
 
-from memoradb.core import sections
-from memoradb.core.cancellation import CURRENT, check_cancelled
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import (
     ArgumentError,
     Cancelled,

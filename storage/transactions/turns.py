@@ -12,10 +12,10 @@ import threading
 from collections import deque
 from typing import Final
 
-from memoradb.core import sections
-from memoradb.core.cancellation import CURRENT, before_wait
 from memoradb.core.clock import monotonic
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import CURRENT, before_wait
+from memoradb.core.concurrency.locks import SectionLock
 
 LEASE_SECONDS: Final = 0.2
 """How long an idle holder can keep the next writer waiting."""

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.core.errors import UniqueViolation, WriteConflict
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value

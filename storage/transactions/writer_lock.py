@@ -15,9 +15,9 @@ from functools import partial
 from threading import get_ident
 from typing import Final
 
-from memoradb.core import sections
-from memoradb.core.cancellation import before_wait
-from memoradb.core.queueing import WaitQueue
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import before_wait
+from memoradb.core.concurrency.queueing import WaitQueue
 
 SLICE_SECONDS: Final = 0.02
 """Interval between a waiter's cancellation checks, and the minimum age of an offer that it takes."""

@@ -14,5 +14,5 @@ quantiser       one byte per dimension, with known errors
 kernels         products of codes, by NumKong or NumPy
 similarity      which values are indexed, and their exact scores
 
-``core.hnsw`` builds the graphs.
+``core.numeric.hnsw`` builds the graphs.
 """

@@ -11,9 +11,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import first_places, largest
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import array_bytes
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import first_places, largest
+from memoradb.core.ram.footprint import array_bytes
 from memoradb.core.rng import SeededRandom
 
 from .quantiser import STEP_BYTES, pieces

@@ -8,11 +8,11 @@ from itertools import groupby
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.columnar.vector_columns import VectorColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
-from memoradb.core.vector_columns import VectorColumn
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 
 from ..disk.derived import try_loading
 from ..disk.section import Section

@@ -11,8 +11,8 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import extremes
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import extremes
 
 from .quantiser import CODE_MAX, SCALED_MAX, compared, products, squares
 from .segment import Segment

@@ -9,8 +9,8 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from .similarity import STEP_NUMBERS, Points, Similarity
 

@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.hnsw import Graph, Settings, image_of
+from memoradb.core.numeric.hnsw import Graph, Settings, image_of
 
 from ..vector_costs import EF_MIN, has_signs, ways
 from .probe import Probe, measured_together

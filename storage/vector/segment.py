@@ -14,10 +14,9 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import before_wait, check_cancelled
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.footprint import array_bytes
-from memoradb.core.hnsw import (
+from memoradb.core.columnar.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.concurrency.cancellation import before_wait, check_cancelled
+from memoradb.core.numeric.hnsw import (
     HEADER_BYTES,
     LIBRARIES,
     Graph,
@@ -28,7 +27,8 @@ from memoradb.core.hnsw import (
     image_of,
     is_installed,
 )
-from memoradb.core.regions import allocate
+from memoradb.core.ram.footprint import array_bytes
+from memoradb.core.ram.regions import allocate
 
 from ..disk.section import Section, place
 from ..vector_costs import COMPARED_SHARE, Ways, ways

@@ -10,12 +10,12 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, FloatArray, IntArray
+from memoradb.core.columnar.columns import Column, FloatArray, IntArray
+from memoradb.core.columnar.vector_columns import matrix_of, vector_column
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.packed_vectors import narrowed
 from memoradb.core.errors import ArgumentError
-from memoradb.core.packed_vectors import narrowed
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import matrix_of, vector_column
 
 from ..view import IndexDefinition
 

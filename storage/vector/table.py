@@ -27,14 +27,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import before_wait
-from memoradb.core.columns import BoolArray, Column, IntArray
-from memoradb.core.footprint import array_bytes
-from memoradb.core.growth import grown
-from memoradb.core.hnsw import Settings, can_build_graphs, chosen
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
+from memoradb.core.concurrency.cancellation import before_wait
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.limits import HNSW_ROWS_MIN
-from memoradb.core.locks import SectionLock
+from memoradb.core.numeric.arrays import slots_of
+from memoradb.core.numeric.growth import grown
+from memoradb.core.numeric.hnsw import Settings, can_build_graphs, chosen
+from memoradb.core.ram.footprint import array_bytes
 
 from ..disk.derived import try_loading, verified
 from ..disk.section import Section

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.columnar.vector_columns import vector_column
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import vector_column
 
 from ..changeset import Changeset
 from ..disk.section import Section

@@ -24,9 +24,9 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
-from memoradb.core.hnsw import Neighbours
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.hnsw import Neighbours
 
 from ..vector_costs import EF_MIN, fetched, kept_by_signs
 from .probe import Distances, Probe, measured_together

@@ -1,6 +1,6 @@
 """Wait for the turns that a holder captures itself."""
 
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from tests.waiting import eventually
 
 

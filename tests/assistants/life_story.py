@@ -17,8 +17,8 @@ from unittest.mock import patch
 
 import memoradb
 from memoradb.assistants.hook import command, missed
-from memoradb.core.hook_folder import HookFolder
-from memoradb.core.repository import place_of
+from memoradb.core.host.hook_folder import HookFolder
+from memoradb.core.host.repository import place_of
 from memoradb.database import Database
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.hook.events import parse, value_at

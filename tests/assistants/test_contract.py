@@ -19,7 +19,7 @@ from memoradb.assistants.hook import command, missed
 from memoradb.assistants.installed import known_clients
 from memoradb.clients.registry import ASSISTANT_VARIABLES, ASSISTANTS
 from memoradb.core.errors import DiskFull
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.memory.operations.remind import Briefing
 from memoradb.server.hook import open_turns
 from memoradb.server.hook.delivery import Delivery

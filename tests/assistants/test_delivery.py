@@ -10,7 +10,7 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.core.errors import ArgumentError
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.memory.operations import remind
 from memoradb.server.hook import RECEIPT, delivery
 from memoradb.server.hook.events import parse

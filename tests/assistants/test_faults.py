@@ -13,10 +13,10 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import background, command, late, missed
-from memoradb.core import hook_folder
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import CorruptionError, DiskFull
-from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
+from memoradb.core.host import hook_folder
+from memoradb.core.host.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.lock_file import DirectoryLock, read_holder
 from memoradb.exchange.recurring import Recurring
 from memoradb.exchange.stored_messages import StoredMessages

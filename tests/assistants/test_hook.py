@@ -13,7 +13,7 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import background, command
-from memoradb.core.model_marks import FOLDER_PREFIX, OPENING
+from memoradb.core.host.model_marks import FOLDER_PREFIX, OPENING
 from memoradb.exchange.transcripts import read_turns
 from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at

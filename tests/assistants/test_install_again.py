@@ -15,9 +15,9 @@ from memoradb.cli import install as command
 from memoradb.clients.registry import ASSISTANTS
 from memoradb.clients.setup import files
 from memoradb.clients.setup.launch import Launch
-from memoradb.core.capture_scope import Scope
-from memoradb.core.own_store import own_store
-from memoradb.core.person import given_name
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.own_store import own_store
+from memoradb.core.host.person import given_name
 from memoradb.server.client.assistant import Remote
 from tests.assistants.installing import answering, install, put, snapshot
 from tests.cli.command import memoradb as cli

@@ -5,7 +5,7 @@ import json
 import pytest
 
 import memoradb
-from memoradb.core.model_marks import OPENING
+from memoradb.core.host.model_marks import OPENING
 from tests.assistants.claude_sessions import (
     FILLER,
     Client,

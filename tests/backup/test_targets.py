@@ -19,9 +19,9 @@ from memoradb.backup.folder import Folder
 from memoradb.backup.keys import read_key
 from memoradb.backup.object_store import ObjectStore
 from memoradb.backup.work import in_threads
-from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
-from memoradb.core.codec import compress
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
+from memoradb.core.encoding.codec import compress
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
 from memoradb.fuzz.processes.store import environment
 from tests.backup.erased import ERASE, MARKER, holds, waiting

@@ -17,7 +17,7 @@ from memoradb.backup.verify import verify
 from memoradb.bucket.bucket import PAUSE_NS, Bucket
 from memoradb.bucket.places import below, store_at
 from memoradb.core import errors
-from memoradb.core.arrays import slots_of
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.view import Element
 from tests.backup.erased import ERASE, MARKER
 from tests.backup.sites import Site, Store

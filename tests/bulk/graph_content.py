@@ -6,7 +6,7 @@ from collections import Counter
 from typing import Any
 
 from memoradb import Database
-from memoradb.core.serde import encode
+from memoradb.core.encoding.serde import encode
 
 
 def content(database: Database) -> tuple[Counter[Any], Counter[Any]]:

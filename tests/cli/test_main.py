@@ -10,7 +10,7 @@ from click.testing import CliRunner
 import memoradb as package
 from memoradb.cli.main import commands
 from memoradb.core.errors import CorruptionError, DatabaseLocked, MemQLSyntaxError
-from memoradb.core.own_store import own_store
+from memoradb.core.host.own_store import own_store
 from tests.cli.command import memoradb
 from tests.sharing.elsewhere import open_elsewhere
 

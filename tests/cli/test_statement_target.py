@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.core.own_store import own_store
+from memoradb.core.host.own_store import own_store
 from tests.cli.command import memoradb
 
 WIPE = "MATCH (n) DETACH DELETE n"

@@ -15,9 +15,9 @@ from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.config import Config
 from memoradb.consensus.raft.membership import Change, Configuration
 from memoradb.consensus.transfer import PastEntries
-from memoradb.core.arrays import slots_of
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.origin import Origin
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

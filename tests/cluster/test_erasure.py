@@ -8,9 +8,9 @@ import memoradb
 from memoradb.backup.sender import back_up
 from memoradb.cluster.local import LocalCluster
 from memoradb.consensus.raft.membership import Change
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import BackupError, StorageError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.purged import forget_purged
 from memoradb.storage.erasure.receipts import Erasure

@@ -24,7 +24,7 @@ from memoradb.cluster.member import RunningMember, open_member
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.cluster.voting.feed import SILENT_TICKS
 from memoradb.consensus.raft.membership import Configuration
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ConfigurationError, ConsensusError, DatabaseLocked, TransactionError
 from memoradb.server.app import Server
 from memoradb.server.config import ServerConfig

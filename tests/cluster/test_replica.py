@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.consensus.raft.membership import Change, MemberStep, Operation
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import (
     CorruptionError,
     DuplicateRequest,

@@ -2,11 +2,11 @@
 
 from hypothesis import strategies as st
 
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
-from memoradb.core.spatial import CARTESIAN, CARTESIAN_3D, WGS_84, WGS_84_3D, Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.scalars.spatial import CARTESIAN, CARTESIAN_3D, WGS_84, WGS_84_3D, Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, PathRef, RelationshipRef
-from memoradb.core.vectors import Vector
 
 ZONES = ("Europe/Stockholm", "America/New_York", "Asia/Kolkata", "Australia/Lord_Howe", "Pacific/Apia", "Etc/UTC")
 _SOME_DAY = 200 * 365  # the years around 1970 that zones have rules for

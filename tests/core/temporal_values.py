@@ -2,9 +2,9 @@
 
 from hypothesis import strategies as st
 
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS, OFFSET_MAX
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
-from memoradb.core.temporal_columns import TemporalKind
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS, OFFSET_MAX
+from memoradb.core.temporal.columns import TemporalKind
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
 
 days = st.one_of(st.integers(-2, 2), st.sampled_from([DAY_MIN, DAY_MAX, 11_016, 19_782]), st.integers(DAY_MIN, DAY_MAX))
 clocks = st.one_of(

@@ -27,7 +27,7 @@ from memoradb.core.semantics import (
     type_name,
     xor_,
 )
-from memoradb.core.temporal import Date, DateTime, Duration
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
 from tests.core.core_values import alike, numbers, points, storable, temporals, values
 

@@ -10,7 +10,7 @@ import json
 import re
 from typing import Any
 
-from memoradb.core.coercion import format_float
+from memoradb.core.scalars.coercion import format_float
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.result import Result
 

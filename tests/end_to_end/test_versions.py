@@ -16,8 +16,8 @@ UV = (sys.executable, "-m", "uv", "--quiet")
 OF_THE_INTERPRETER = (
     "tests/test_display.py",
     "tests/memql/test_depth.py",
-    "tests/core/test_garbage.py",
-    "tests/core/test_huge_text.py",
+    "tests/core/ram/test_garbage.py",
+    "tests/core/scalars/test_huge_text.py",
     "tests/bulk/sources/test_jsonl.py",
     "tests/memory/operations/test_recall.py",
     "tests/server/http/test_manners.py",

@@ -8,7 +8,7 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
 from memoradb.exchange import commits
 from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import briefing, remind

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.core.capture_scope import Scope
-from memoradb.core.repository import place_of
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.repository import place_of
 from memoradb.exchange import history
 from memoradb.exchange.importing import import_source
 from tests.cli.command import memoradb as cli

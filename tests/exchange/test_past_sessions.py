@@ -12,7 +12,7 @@ import pytest
 
 from memoradb.clients import hermes, vscode
 from memoradb.clients.claude_code import slug_of
-from memoradb.core.codec import zstd
+from memoradb.core.encoding.codec import zstd
 from memoradb.memory.operations.remind import remind
 from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DeadlineExceeded, WriteConflict
 from memoradb.memql.options import Options
 from memoradb.storage.transactions import turns

@@ -18,7 +18,7 @@ from typing import Any
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.spatial import point_from_map
+from memoradb.core.scalars.spatial import point_from_map
 from memoradb.core.values import Node, Relationship
 from memoradb.core.values import Path as GraphPath
 from tests.external import CYPHER_MANUAL

@@ -11,7 +11,7 @@ from typing import Any
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.temporal.datetimes import DateTime, at_instant
 
 START_NS = 1_749_983_400 * 10**9
 _ASK = """\

@@ -3,9 +3,9 @@
 import pytest
 
 import memoradb
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.parse import parse_datetime
 
 OLD, NEW, OTHER = (f"The rent is {euros} euros" for euros in (900, 1000, 950))
 MARCH = "2027-03-01"

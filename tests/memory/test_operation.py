@@ -9,7 +9,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.memory.fields import Choice, Level
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.memory import OPERATIONS, Memory

@@ -4,8 +4,8 @@ import pytest
 from msgspec import Struct
 
 import memoradb
-from memoradb.core.columns import FinishedColumn
-from memoradb.core.footprint import column_bytes
+from memoradb.core.columnar.columns import FinishedColumn
+from memoradb.core.ram.footprint import column_bytes
 from memoradb.core.values import NodeRef
 from memoradb.memory.fields import to_value
 from memoradb.memory.result_columns import table_of

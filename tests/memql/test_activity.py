@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from memoradb.core import sections
-from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.database import Database, open_here

@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import Cancelled, MemQLSyntaxError, QueryTooComplex
 from memoradb.memql.as_of import is_timed
 from memoradb.memql.syntax import parser

@@ -4,9 +4,9 @@ import pytest
 
 import memoradb
 from memoradb import Origin
-from memoradb.core import sections
 from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ConstraintError, LimitError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import ANSWER_BYTES_MAX, ORIGIN_TEXT_MAX
 from memoradb.core.spaces import Spaces

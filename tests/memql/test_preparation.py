@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DeadlineExceeded
 from memoradb.memql.options import Options
 from memoradb.memql.preparation import Preparation

@@ -6,7 +6,7 @@ import shutil
 from contextlib import ExitStack, contextmanager
 
 import memoradb
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.opening.check import check
 from tests.backends import reaching

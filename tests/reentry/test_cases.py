@@ -10,8 +10,8 @@ from itertools import count
 import pytest
 
 import memoradb
-from memoradb.core import builds, forks, locks, sections
-from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.concurrency import builds, forks, locks, sections
+from memoradb.core.ram.cache import Cache, LruPolicy
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.background.job import Policy
 from memoradb.storage.opening.check import check

@@ -13,8 +13,8 @@ import threading
 import pytest
 
 import memoradb
-from memoradb.core import sections
-from memoradb.core.cancellation import CURRENT
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.cancellation import CURRENT
 from tests import campaigns
 from tests.backends import in_another_thread
 from tests.reentry.places import Visitor, ending, where

@@ -12,7 +12,7 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command, missed
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.core.version import OLDEST_PEER
 from memoradb.server.hook.events import parse
 from memoradb.sharing.holder import holder_of

@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 import memoradb
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
 from tests import campaigns
 from tests.exchange.claude_records import Transcript
 from tests.released.running import RELEASE_0_8, RELEASES, release_process

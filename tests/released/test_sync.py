@@ -5,7 +5,7 @@ import os
 import pytest
 
 import memoradb
-from memoradb.core.person import Person
+from memoradb.core.host.person import Person
 from tests.cli.command import memoradb as command
 from tests.exchange.source_files import ADA, CHAT
 from tests.memory.model.changes import taken_back

@@ -7,8 +7,8 @@ import pytest
 
 import memoradb
 from memoradb.core import errors
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.memql.options import Options
 from tests.cli.command import memoradb as cli
 

@@ -11,8 +11,8 @@ import psutil
 import pytest
 
 import memoradb
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.storage.checkpoint.manifest import KEPT
 from memoradb.storage.checkpoint.thinning import HISTORY_STEPS
 from tests import campaigns

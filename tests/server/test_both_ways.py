@@ -10,9 +10,9 @@ from http.client import HTTPConnection
 import pytest
 
 import memoradb
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.temporal.calendar import SECOND_NS
 from memoradb.server.core import SessionCore
 from memoradb.server.http.base import Routes
 from memoradb.server.http.short_query import QueryRoutes, ShortQuery

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from memoradb.core.repository import Place, place_of
+from memoradb.core.host.repository import Place, place_of
 from memoradb.exchange import importing
 from memoradb.server import following
 

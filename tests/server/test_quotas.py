@@ -10,8 +10,8 @@ import pytest
 
 import memoradb
 from memoradb.core import errors
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import ManualClock
+from memoradb.core.temporal.calendar import SECOND_NS
 from tests.cli.command import memoradb as cli
 from tests.server import ways_in
 from tests.server.served import LONG

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 import memoradb
-from memoradb.core.calendar import DAY_NS
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.server import databases, retaining
 from memoradb.server.due_times import DueTimes
 from tests import campaigns

@@ -6,11 +6,11 @@ import struct
 
 from hypothesis import strategies as st
 
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.spatial import CARTESIAN, CARTESIAN_3D, WGS_84, WGS_84_3D, Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.scalars.spatial import CARTESIAN, CARTESIAN_3D, WGS_84, WGS_84_3D, Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
-from memoradb.core.vectors import Vector
 
 integers = st.integers(INTEGER_MIN, INTEGER_MAX)
 texts = st.text(st.characters(exclude_categories=["Cs"]), max_size=8)

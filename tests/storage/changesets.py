@@ -9,9 +9,9 @@ import numpy as np
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from memoradb.core.columns import Column, ListColumn, lift
+from memoradb.core.columnar.columns import Column, ListColumn, lift
 from memoradb.core.origin import Origin
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from memoradb.storage.view import Element, IndexDefinition, IndexKind

@@ -12,8 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import ListColumn, lift
-from memoradb.core.temporal import Date
+from memoradb.core.columnar.columns import ListColumn, lift
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

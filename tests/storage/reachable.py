@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.footprint import array_bytes, bitmap_bytes
+from memoradb.core.ram.footprint import array_bytes, bitmap_bytes
 
 SHARED = (type, types.ModuleType, types.CodeType, types.FrameType, weakref.ref, memoryview, property)
 CALLABLE = (types.FunctionType, types.MethodType, types.BuiltinFunctionType, weakref.WeakSet)

@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import Kind, TypedColumn
+from memoradb.core.columnar.columns import Kind, TypedColumn
+from memoradb.core.columnar.list_columns import TypedLists
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow
-from memoradb.core.list_columns import TypedLists
-from memoradb.core.temporal import Date, LocalDateTime, LocalTime, at_instant
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.datetimes import Date, LocalDateTime, LocalTime, at_instant
 from memoradb.storage.arrow import column_of
 from tests.campaigns import seeds
 

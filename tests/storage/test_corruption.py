@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import numpy as np
 import pytest
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory, StorageError
 from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.disk.derived import is_derived

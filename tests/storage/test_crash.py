@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine

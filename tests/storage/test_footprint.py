@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import MemoryLimitExceeded
-from memoradb.core.footprint import array_bytes, value_bytes
-from memoradb.core.regions import CHUNK_ROWS, allocate
+from memoradb.core.ram.footprint import array_bytes, value_bytes
+from memoradb.core.ram.regions import CHUNK_ROWS, allocate
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check

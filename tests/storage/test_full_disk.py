@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull
 from memoradb.storage.checkpoint import checkpointer, thinning
 from memoradb.storage.checkpoint.checkpointer import SWEEP_NS

@@ -7,8 +7,8 @@ from random import Random
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError
 from memoradb.core.spaces import Spaces
 from memoradb.fuzz import thresholds

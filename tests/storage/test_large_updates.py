@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull, MemQLError, SnapshotTooOld, WriteConflict
 from memoradb.storage.disk.vfs_memory import Fault, MemoryVfs
 from memoradb.storage.engine import Engine

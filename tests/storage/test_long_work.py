@@ -8,9 +8,9 @@ from typing import Any
 import numpy as np
 import pytest
 
-from memoradb.core import sections
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import Cancelled, ConstraintError
 from memoradb.database import Database, open_here
 from memoradb.memql.options import Options

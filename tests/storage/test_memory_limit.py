@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded, QueryMemoryExceeded
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

@@ -15,8 +15,8 @@ from functools import partial
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
-from memoradb.core.spatial import CARTESIAN, Point
+from memoradb.core.columnar.columns import ListColumn, lift
+from memoradb.core.scalars.spatial import CARTESIAN, Point
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

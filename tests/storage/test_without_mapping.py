@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
-from memoradb.core.regions import CHUNK_ROWS
+from memoradb.core.columnar.columns import lift
+from memoradb.core.ram.regions import CHUNK_ROWS
 from memoradb.storage.engine import Engine
 from memoradb.storage.store.state_hash import state_hash
 from memoradb.storage.view import Element
@@ -27,7 +27,7 @@ def test_a_graph_is_written_changed_and_read_again(
     if "mapping" in off:
         monkeypatch.setattr("memoradb.storage.disk.vfs._mapped_over", lambda *_: 0)
     if "regions" in off:
-        monkeypatch.setattr("memoradb.core.regions.sys.platform", "win32")
+        monkeypatch.setattr("memoradb.core.ram.regions.sys.platform", "win32")
     engine = Engine.open(str(tmp_path / "db"), clock=ManualClock())
     with engine.begin() as transaction:
         transaction.view.create_nodes(COUNT, ["A"], {"x": lift(list(range(COUNT)))})

@@ -7,9 +7,9 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import StorageError
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.view import Element, GraphWriter, IndexDefinition, IndexKind

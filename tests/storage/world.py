@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from memoradb.core.columns import lift
-from memoradb.core.list_columns import ITEMS_MAX
-from memoradb.core.temporal import Date
+from memoradb.core.columnar.columns import lift
+from memoradb.core.columnar.list_columns import ITEMS_MAX
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

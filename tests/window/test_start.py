@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 from playwright.sync_api import expect
 
-from memoradb.core.hook_folder import FAILED, HookFolder
+from memoradb.core.host.hook_folder import FAILED, HookFolder
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.server.app import running

@@ -6,10 +6,10 @@ import math
 from fractions import Fraction
 from typing import Any
 
-from memoradb.core.arithmetic import add
-from memoradb.core.duration import Duration
 from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.scalars.arithmetic import add
 from memoradb.core.semantics import equivalence_key, order_key, type_name
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import Value
 
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Any
 
 from memoradb.core.errors import MemoraDBError, TypeMismatch
+from memoradb.core.scalars.value_type import predicate_for
 from memoradb.core.semantics import and_, equals, index, or_, property_of, slice_list, truth, type_name
-from memoradb.core.value_type import predicate_for
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.memql.bind.aggregation import is_aggregate
 from memoradb.memql.functions.registry import TO_STRING_OF_ITEM

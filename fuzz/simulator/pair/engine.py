@@ -15,9 +15,9 @@ import numpy as np
 
 from memoradb.cluster.replica import Replica
 from memoradb.cluster.words import Hashes
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull, DuplicateRequest, ProposalDropped
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.origin import Origin
 from memoradb.storage.view import Element, GraphView
 

@@ -13,7 +13,7 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 from ...plan.expr import TRUE
 from ...plan.nodes import SearchedPath

@@ -14,8 +14,8 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, node_column, relationship_column
 from memoradb.storage.view import Direction
 
 from ...kernels.compile import compile_predicate

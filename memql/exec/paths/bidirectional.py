@@ -15,8 +15,8 @@ from typing import Literal, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import distinct, run_starts
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import distinct, run_starts
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices

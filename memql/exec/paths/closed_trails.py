@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 from . import deep
 from .groups import Group

@@ -14,8 +14,8 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.columns import IntArray
-from memoradb.core.sparse import sparse_routine
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.sparse import sparse_routine
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices

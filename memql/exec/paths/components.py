@@ -7,8 +7,8 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Direction
 
 from ..runtime.sparse_array import SparseArray

@@ -18,8 +18,8 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct, true_positions
-from memoradb.core.columns import IntArray, ragged_positions
+from memoradb.core.columnar.columns import IntArray, ragged_positions
+from memoradb.core.numeric.arrays import distinct, true_positions
 from memoradb.storage.view import Direction, LinkReads, LinkShape, reads_of
 
 from ...kernels.integer_table import IntegerTable

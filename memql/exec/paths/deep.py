@@ -19,9 +19,9 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import MemQLError
+from memoradb.core.numeric.arrays import run_starts
 from memoradb.storage.view import HopReader
 
 from ...kernels.paths import DEEP_PATHS

@@ -13,10 +13,10 @@ from math import inf
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 
 from ..runtime.context import Context
 from ..runtime.sparse_array import SparseArray

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, is_run
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, TypedColumn, node_column, ragged_positions, relationship_column
-from memoradb.core.pieces import spend
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, TypedColumn, node_column, ragged_positions, relationship_column
+from memoradb.core.columnar.weights import multiplied
+from memoradb.core.concurrency.pieces import spend
+from memoradb.core.numeric.arrays import distinct, is_run
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.core.weights import multiplied
 from memoradb.storage.view import Direction, Neighbours, has_type
 
 from ...plan.pattern import Length

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import RaggedColumn
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import RaggedColumn
 from memoradb.core.limits import BATCH_ROWS
 
 from ..runtime.context import Context, batch_bytes

@@ -17,9 +17,9 @@ from typing import Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.sparse_array import SparseArray

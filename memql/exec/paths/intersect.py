@@ -20,8 +20,8 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, Column, IntArray, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, node_column, relationship_column
 from memoradb.storage.view import Direction
 
 from ...kernels.compile import compile_predicate

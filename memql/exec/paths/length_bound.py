@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import TypedColumn, lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import TypedColumn, lift
 
 from ...kernels.boolean import Evaluator
 from ...kernels.compile import compile_expression

@@ -10,8 +10,8 @@ from typing import TypeAlias
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
 
 from ..runtime.context import Context
 from . import deep

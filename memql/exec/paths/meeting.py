@@ -15,8 +15,8 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from ..runtime.sparse_array import SparseArray
 from ..runtime.traversal import degree_slices

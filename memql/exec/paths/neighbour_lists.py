@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import IntArray, ragged_positions
+from memoradb.core.columnar.columns import IntArray, ragged_positions
 from memoradb.storage.view import Direction, Neighbours
 
 from ..runtime.context import Context

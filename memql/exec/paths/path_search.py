@@ -9,9 +9,8 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import distinct, first_places
-from memoradb.core.batch import Batch
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     Column,
     IntArray,
     PathColumn,
@@ -20,6 +19,7 @@ from memoradb.core.columns import (
     relationship_column,
 )
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.arrays import distinct, first_places
 from memoradb.storage.view import GraphView
 
 from ...kernels.compile import compile_expression, compile_predicate

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, run_starts, slots_of
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, Kind, TypedColumn, node_column, ragged_positions
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, IntArray, Kind, TypedColumn, node_column, ragged_positions
+from memoradb.core.numeric.arrays import distinct, run_starts, slots_of
 from memoradb.core.values import INTEGER_MAX
 from memoradb.storage.view import Direction
 

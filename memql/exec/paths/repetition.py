@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
 from memoradb.storage.view import Direction
 
 from ...plan.expr import Expr

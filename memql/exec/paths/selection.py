@@ -18,8 +18,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices

@@ -13,8 +13,8 @@ from typing import Final, Protocol
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import run_starts
 
 from ..runtime.context import Context
 from ..runtime.operator import Demand

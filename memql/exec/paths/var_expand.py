@@ -7,8 +7,16 @@ from itertools import chain, takewhile
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, RaggedColumn, TypedColumn, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
+    Column,
+    IntArray,
+    Kind,
+    RaggedColumn,
+    TypedColumn,
+    node_column,
+    relationship_column,
+)
 from memoradb.storage.view import Direction
 
 from ...kernels.compile import compile_predicate

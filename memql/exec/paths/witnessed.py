@@ -19,8 +19,8 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.arrays import all_true, distinct, first_places
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import all_true, distinct, first_places
 
 from ...plan.pattern import SEARCHED_LOW_MAX, Length
 from ..runtime.sparse_array import SparseArray

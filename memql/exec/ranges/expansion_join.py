@@ -11,10 +11,10 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import all_true, distinct
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, TypedColumn, node_column
-from memoradb.core.footprint import batch_bytes
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, TypedColumn, node_column
+from memoradb.core.numeric.arrays import all_true, distinct
+from memoradb.core.ram.footprint import batch_bytes
 
 from ...plan.printer import show_variable
 from ..paths.expand import Expand

@@ -16,10 +16,10 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray, node_column
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray, node_column
+from memoradb.core.columnar.weights import multiplied
 from memoradb.core.values import Value
-from memoradb.core.weights import multiplied
 
 from ...kernels.compile import Evaluator, compile_expression, compile_predicate
 from ...kernels.grouping import group_rows

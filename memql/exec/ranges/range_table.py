@@ -17,8 +17,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import run_starts, stably_sorted
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.numeric.arrays import run_starts, stably_sorted
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices

@@ -14,13 +14,13 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import run_starts, stably_sorted
-from memoradb.core.batch import Batch
-from memoradb.core.calendar import DAY_SECONDS
-from memoradb.core.columns import Column, FloatArray, IntArray, Kind, TypedColumn, lift
-from memoradb.core.footprint import weighed
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, FloatArray, IntArray, Kind, TypedColumn, lift
+from memoradb.core.numeric.arrays import run_starts, stably_sorted
+from memoradb.core.ram.footprint import weighed
 from memoradb.core.semantics import order_key
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal.calendar import DAY_SECONDS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
 
 from ...kernels.compile import compile_predicate
 from ...kernels.grouping import ranks

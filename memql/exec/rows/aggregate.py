@@ -14,10 +14,10 @@ from contextlib import ExitStack
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, ListColumn, StringColumn, TypedColumn
-from memoradb.core.garbage import FREED_AT_ONCE
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.limits import SORT_RUN_ROWS
+from memoradb.core.ram.garbage import FREED_AT_ONCE
 
 from ...aggregates.aggregator import Aggregator
 from ...aggregates.factory import aggregator

@@ -12,8 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import ascending
-from memoradb.core.columns import Column, IntArray, StringColumn
+from memoradb.core.columnar.columns import Column, IntArray, StringColumn
+from memoradb.core.numeric.arrays import ascending
 
 ROWS_MIN: Final = 1_024
 """The minimum number of rows in the first batch for the fast path to pay off."""

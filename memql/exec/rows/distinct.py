@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray
 
 from ...kernels.group_numbers import GroupNumbers
 from ...kernels.grouping import group_rows

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from memoradb.core import limits
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.garbage import GradualList
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.ram.garbage import GradualList
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator

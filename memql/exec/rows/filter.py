@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
 
 from ...kernels.boolean import kept_or_failing
 from ...kernels.compile import compile_count, compile_predicate

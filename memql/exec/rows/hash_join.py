@@ -16,12 +16,12 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import intersection_of
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn
-from memoradb.core.footprint import batch_bytes
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn
+from memoradb.core.columnar.weights import multiplied, summed
+from memoradb.core.numeric.array_sets import intersection_of
+from memoradb.core.ram.footprint import batch_bytes
 from memoradb.core.values import RelationshipRef
-from memoradb.core.weights import multiplied, summed
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr

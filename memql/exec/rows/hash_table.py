@@ -12,8 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.arrays import run_starts
 
 from ..runtime.context import Context
 

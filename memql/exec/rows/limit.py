@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import all_true, run_starts
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.columnar.weights import SATURATED, narrowed, widened
+from memoradb.core.numeric.arrays import all_true, run_starts
 from memoradb.core.values import INTEGER_MAX
-from memoradb.core.weights import SATURATED, narrowed, widened
 
 from ...plan.expr import Expr
 from ...plan.printer import show

@@ -12,8 +12,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import (
     Column,
     ConstantColumn,
     IntArray,
@@ -23,7 +23,7 @@ from memoradb.core.columns import (
     TypedColumn,
     lift,
 )
-from memoradb.core.weights import summed
+from memoradb.core.columnar.weights import summed
 
 from ...kernels.grouping import column_codes, combined_codes, firsts, numbered
 from ...plan.printer import show_variable

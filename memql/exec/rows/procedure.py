@@ -8,11 +8,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn
+from memoradb.core.concurrency.pieces import slices
 from memoradb.core.errors import ProcedureError
-from memoradb.core.garbage import free_gradually
-from memoradb.core.pieces import slices
+from memoradb.core.ram.garbage import free_gradually
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 
 from ...kernels.compile import Evaluator, compile_expression

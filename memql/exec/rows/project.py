@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 
 from ...kernels.compile import Evaluator, compile_all
 from ...plan.expr import Expr, Variable, free_variables

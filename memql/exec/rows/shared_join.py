@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, node_column
 
 from ...plan.printer import show_variable
 from ..runtime.arguments import among_known, distinct_arguments

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import numpy as np
 from msgspec import field
 
-from memoradb.core.arrays import is_ascending, run_starts
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, StringColumn
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import IntArray, StringColumn
 from memoradb.core.limits import SORT_RUN_ROWS
+from memoradb.core.numeric.arrays import is_ascending, run_starts
 
 from ...kernels.bounds import BoundedColumn, candidates, candidates_by_group, exact
 from ...kernels.compile import Evaluator, compile_bounded, compile_expression

@@ -17,13 +17,13 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray, ListColumn
-from memoradb.core.garbage import GradualList
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.pieces import paced_sorted
 from memoradb.core.limits import SORT_RUN_ROWS
-from memoradb.core.pieces import paced_sorted
+from memoradb.core.ram.garbage import GradualList
 from memoradb.core.semantics import order_key
-from memoradb.core.vector_columns import VectorColumn
 
 from ...kernels.grouping import sort_positions
 from ..runtime.context import Context, batch_bytes

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator

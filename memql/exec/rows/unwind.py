@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import CodedLists, Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import CodedLists, Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
 from memoradb.core.limits import LIST_LENGTH_MAX
 
 from ...kernels.compile import Evaluator, compile_expression

@@ -17,11 +17,11 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct, field
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columnar.weights import summed
 from memoradb.core.errors import LimitError, MemQLError, TypeMismatch
-from memoradb.core.footprint import batch_bytes
-from memoradb.core.weights import summed
+from memoradb.core.ram.footprint import batch_bytes
 
 from ...kernels.compile import Evaluator, compile_expression, compile_predicate
 from ...plan.expr import Call, Expr, Variable, conjunction

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from traceback import clear_frames
 
-from memoradb.core.allocation import LEDGER, Ledger
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError
+from memoradb.core.scalars.allocation import LEDGER, Ledger
 
 from .context import Context
 

@@ -10,8 +10,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -23,7 +23,7 @@ from memoradb.core.columns import (
     TypedColumn,
     lift,
 )
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
 
 from ...kernels.grouping import combined_codes, firsts, numbered
 

@@ -14,10 +14,10 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
-from memoradb.core.footprint import batch_bytes
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.limits import SPILL_BYTES_MIN, SPILL_SHARE
+from memoradb.core.ram.footprint import batch_bytes
 
 from .context import Context
 from .partitions import PARTITIONS, Partitions

@@ -9,7 +9,7 @@ from io import BufferedReader
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from memoradb.core.caller import Caller
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters, GraphView, GraphWriter

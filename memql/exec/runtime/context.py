@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, Type
 from msgspec.structs import replace
 
 from memoradb.core import limits
-from memoradb.core.allocation import LEDGER, PROBE_BYTES, probe
-from memoradb.core.batch import Batch
 from memoradb.core.caller import OWNER, Action, Caller, refusal
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
-from memoradb.core.columns import Column, ListColumn, lift, lift_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ListColumn, lift, lift_column
+from memoradb.core.concurrency.cancellation import Cancellation
+from memoradb.core.concurrency.steps import ITEMS_MIN, StepSize
 from memoradb.core.errors import MemoraDBError, QueryMemoryExceeded, ReadOnlyDatabase
-from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
+from memoradb.core.ram.footprint import batch_bytes
 from memoradb.core.rng import Random
+from memoradb.core.scalars.allocation import LEDGER, PROBE_BYTES, probe
 from memoradb.core.spaces import Spaces
-from memoradb.core.steps import ITEMS_MIN, StepSize
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView, GraphWriter
 

@@ -13,7 +13,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import LimitError, MemQLError
 
 from ...kernels.compile import compile_expression

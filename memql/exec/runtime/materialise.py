@@ -15,8 +15,7 @@ from typing import Any, Final
 import numpy as np
 from msgspec import structs
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     REPEATED_ROWS_MIN,
     SHARED_ITEMS_MIN,
     CodedLists,
@@ -34,13 +33,14 @@ from memoradb.core.columns import (
     TypedColumn,
     maps_of,
 )
-from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.footprint import NUMBER_BYTES, items_bytes, value_bytes
-from memoradb.core.packed_vectors import PACKABLE
-from memoradb.core.pieces import slices
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.detached_strings import DetachedStrings
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import slices
+from memoradb.core.encoding.packed_vectors import PACKABLE
+from memoradb.core.ram.footprint import NUMBER_BYTES, items_bytes, value_bytes
+from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value, unshare_properties
-from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
 
 from ...kernels.per_string import ConvertedColumn

@@ -24,8 +24,8 @@ import numpy as np
 from msgspec import Struct, field
 from msgspec.structs import force_setattr
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, IntArray
 
 from ...plan.expr import Expr, Subquery, subqueries_in
 

@@ -15,13 +15,13 @@ from zlib import crc32
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
-from memoradb.core.footprint import weighed
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.ram.footprint import weighed
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import equivalence_key
-from memoradb.core.spatial import Point
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef
-from memoradb.core.vectors import Vector
 
 from .spill import Place, Spill
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, PathColumn
+from memoradb.core.columnar.columns import Column, IntArray, PathColumn
 from memoradb.core.values import Node, Path, Relationship, Value, unshare_properties
 from memoradb.storage.view import Element, GraphView
 

@@ -7,8 +7,8 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
-from memoradb.core.weights import widened
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.weights import widened
 
 from .operator import Operator
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.semantics import type_name
 

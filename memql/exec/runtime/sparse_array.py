@@ -13,8 +13,8 @@ from typing import Any, Final, Protocol
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from memoradb.core.arrays import distinct, first_places, is_ascending, run_starts
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import distinct, first_places, is_ascending, run_starts
 
 BYTES_PER_KEY: Final = 128
 """The bytes that can be zeroed in the time that the sorted runs take for one key, about 25 ns."""

@@ -21,8 +21,8 @@ from zlib import crc32
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -34,11 +34,11 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.columnar.vector_columns import VectorColumn, vector_column
 from memoradb.core.errors import CorruptionError, DiskFull, StorageError
 from memoradb.core.limits import DISK_RESERVE_BYTES
-from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.vector_columns import VectorColumn, vector_column
-from memoradb.core.zones import ZoneDictionary
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.zones import ZoneDictionary
 
 _PROTOCOL: Final = 5
 _ROOM_CHECK_BYTES: Final = 16 << 20

@@ -10,10 +10,8 @@ from typing import TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     IntArray,
@@ -22,10 +20,12 @@ from memoradb.core.columns import (
     TypedColumn,
     ragged_positions,
 )
+from memoradb.core.columnar.weights import multiplied
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, RelationshipRef
-from memoradb.core.weights import multiplied
 from memoradb.storage.view import Direction, GraphView
 
 from .context import Context

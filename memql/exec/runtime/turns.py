@@ -12,10 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     CodedLists,
     Column,
     ConstantColumn,
@@ -26,7 +24,9 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.pieces import ITEMS
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import ITEMS
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 
 from .context import Context

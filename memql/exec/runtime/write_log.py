@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec import Struct, field
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column
 
 from .context import Context, Held, batch_bytes
 from .operator import Operator

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, Kind
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, Kind
 from memoradb.core.errors import MemQLError
 from memoradb.storage.view import Element
 

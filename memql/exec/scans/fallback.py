@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 from ..runtime.attempt import Attempt
 from ..runtime.context import Context

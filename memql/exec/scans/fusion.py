@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columnar.columns import FloatArray, IntArray
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Scored, TextQuery
 

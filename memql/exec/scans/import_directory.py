@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from memoradb.core.caller import Action, authorize
 from memoradb.core.errors import ArgumentError, MemQLError
-from memoradb.core.local_paths import path_of
+from memoradb.core.host.local_paths import path_of
 
 if TYPE_CHECKING:
     from ..runtime.context import Context

@@ -10,9 +10,9 @@ from math import isfinite
 from typing import Final
 
 from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.samples import SAMPLE_MAX, Sample, SampledView, first_value, is_absent, sample, untracked
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 

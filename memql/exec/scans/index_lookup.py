@@ -10,14 +10,14 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import intersection_of
-from memoradb.core.arrays import distinct, distinct_pairs
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked, paced, slices
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.pieces import checked, paced, slices
+from memoradb.core.numeric.array_sets import intersection_of
+from memoradb.core.numeric.arrays import distinct, distinct_pairs
+from memoradb.core.scalars.spatial import Point
 from memoradb.core.semantics import type_name
-from memoradb.core.spatial import Point
 from memoradb.core.values import Value
 from memoradb.storage.index.condition import Condition, InBox, Keys, Near, TextMatch, tightest
 from memoradb.storage.view import Direction, Element, GraphView, RangeBound

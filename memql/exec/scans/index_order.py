@@ -8,9 +8,9 @@ from typing import Literal, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.semantics import order_key
 from memoradb.storage.index.interval import NOT_NULL, Interval
 from memoradb.storage.view import Element, GraphView, IndexDefinition, Statistics

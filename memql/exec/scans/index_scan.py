@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, distinct_pairs
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, node_column
 from memoradb.core.errors import MemQLError
+from memoradb.core.numeric.arrays import distinct, distinct_pairs
 from memoradb.core.semantics import is_equal_to_itself
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, RangeBound

@@ -7,8 +7,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, node_column
 from memoradb.core.errors import MemQLError
 from memoradb.storage.view import Direction
 

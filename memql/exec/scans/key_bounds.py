@@ -7,7 +7,7 @@ from functools import reduce
 from operator import and_, or_
 from typing import TypeAlias
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.values import Value
 from memoradb.storage.index.interval import EVERYTHING, NOT_NULL, NOTHING, Interval
 from memoradb.storage.view import RangeBound

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ListColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ListColumn
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
 

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import ascending, run_of, slots_of
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, Kind, TypedColumn
-from memoradb.core.weights import multiplied
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, Kind, TypedColumn
+from memoradb.core.columnar.weights import multiplied
+from memoradb.core.numeric.arrays import ascending, run_of, slots_of
 
 from ...kernels.compile import label_mask
 from ...plan.expr import LabelTest

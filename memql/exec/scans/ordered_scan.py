@@ -7,8 +7,8 @@ from math import ceil
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, node_column, relationship_column
 from memoradb.core.errors import MemQLError
 from memoradb.core.limits import SORT_RUN_ROWS
 from memoradb.storage.index.interval import EVERYTHING, Interval

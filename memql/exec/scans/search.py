@@ -8,8 +8,8 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, IndexKind

@@ -23,10 +23,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, Kind
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, Kind
+from memoradb.core.concurrency.pieces import slices
 from memoradb.core.errors import MemQLError
-from memoradb.core.pieces import slices
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import IndexKind, Scored

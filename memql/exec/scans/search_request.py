@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core import limits
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, FloatArray, IntArray, Kind, ListColumn, TypedColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, FloatArray, IntArray, Kind, ListColumn, TypedColumn
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, LimitError, SchemaError, TypeMismatch
+from memoradb.core.scalars.vectors import as_floats
 from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import Value
-from memoradb.core.vectors import as_floats
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import (
     GraphView,

@@ -13,9 +13,9 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.columns import IntArray
-from memoradb.core.weights import multiplied
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.columnar.weights import multiplied
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Follows, NeighbourSet, reads_of
 

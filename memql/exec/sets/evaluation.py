@@ -22,11 +22,11 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, node_column
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import IntArray, node_column
+from memoradb.core.columnar.weights import multiplied
 from memoradb.core.errors import MemQLError
-from memoradb.core.weights import multiplied
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.storage.view import Follows, NeighbourSet, reads_of
 
 from ...kernels.grouping import rows_by_code

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from pyroaring import BitMap
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 
 from ...plan.printer import show_variable
 from ..runtime.context import Context

@@ -12,11 +12,11 @@ from itertools import chain, islice
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, take_or_null
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, ListColumn, take_or_null
+from memoradb.core.columnar.weights import multiplied
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 from memoradb.core.semantics import type_name
-from memoradb.core.weights import multiplied
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr

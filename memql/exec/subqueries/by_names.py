@@ -8,9 +8,9 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import field
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.concurrency.pieces import checked
 from memoradb.core.errors import MemQLError
-from memoradb.core.pieces import checked
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr

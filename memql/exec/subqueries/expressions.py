@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     BoolArray,
     Column,
     ConstantColumn,

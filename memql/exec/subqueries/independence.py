@@ -9,8 +9,8 @@ from typing import Final, Protocol, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
 
 from ...kernels.grouping import group_rows
 from ..runtime.context import Context

@@ -12,8 +12,8 @@ from typing import Final
 import numpy as np
 from msgspec import Struct, field
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, TypedColumn, ragged_positions
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import IntArray, TypedColumn, ragged_positions
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 
 from ...plan.printer import show_variable

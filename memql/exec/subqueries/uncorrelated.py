@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
+from memoradb.core.columnar.batch import Batch, concat_batches
 
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator

@@ -7,9 +7,9 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.arrays import true_positions
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn, lift, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray, Kind, StringColumn, TypedColumn, lift, node_column
+from memoradb.core.numeric.arrays import true_positions
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ...kernels.compile import Evaluator, compile_expression

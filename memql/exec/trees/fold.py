@@ -13,11 +13,11 @@ from functools import reduce
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import is_ascending, slots_of
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, Kind
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, Kind
+from memoradb.core.columnar.weights import exact, multiplied, product, summed
+from memoradb.core.numeric.arrays import is_ascending, slots_of
 from memoradb.core.values import INTEGER_MAX
-from memoradb.core.weights import exact, multiplied, product, summed
 from memoradb.storage.view import Direction
 
 from ...kernels.grouping import firsts, numbered

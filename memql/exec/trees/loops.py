@@ -16,8 +16,8 @@ from typing import TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import IntArray
-from memoradb.core.weights import exact, product
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.columnar.weights import exact, product
 from memoradb.storage.view import Direction, GraphView
 
 from ...plan.tree import TreeEdge, TreeNode, common_types

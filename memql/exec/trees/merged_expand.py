@@ -12,9 +12,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, Kind
-from memoradb.core.weights import SATURATED, summed
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import IntArray, Kind
+from memoradb.core.columnar.weights import SATURATED, summed
 
 from ..paths.expand import Expand
 from ..rows.merge_rows import Groups, Merging, in_batches, merged, relationship_slots

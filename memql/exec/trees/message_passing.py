@@ -13,8 +13,8 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.core.values import INTEGER_MAX
 from memoradb.storage.view import Direction, Element, GraphView
 

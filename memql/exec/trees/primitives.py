@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray, node_column
 
 from ...kernels.compile import compile_predicate
 from ...plan.printer import show

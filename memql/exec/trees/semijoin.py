@@ -13,9 +13,9 @@ from functools import reduce
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import slots_of
-from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, Kind
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import BoolArray, IntArray, Kind
+from memoradb.core.numeric.arrays import slots_of
 
 from ...kernels.compile import compile_predicate
 from ...plan.printer import show_variable

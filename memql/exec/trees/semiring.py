@@ -12,8 +12,8 @@ import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import true_positions
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.numeric.arrays import true_positions
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ...plan.tree import Measure

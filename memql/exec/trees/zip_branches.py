@@ -14,11 +14,11 @@ from collections.abc import Callable, Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray
+from memoradb.core.columnar.weights import SATURATED, product, summed, widened
 from memoradb.core.errors import MemQLError
-from memoradb.core.weights import SATURATED, product, summed, widened
+from memoradb.core.numeric.arrays import distinct
 
 from ..runtime.context import Context, Held, batch_bytes
 from ..runtime.operator import Frame, Operator

@@ -15,8 +15,8 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import BoolArray, Column, IntArray, concat
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, concat
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 

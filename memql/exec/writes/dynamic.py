@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.pieces import checked
 
 from ...kernels.compile import Evaluator
 from ..runtime.context import Context

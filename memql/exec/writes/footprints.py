@@ -21,9 +21,9 @@ from typing import Final, assert_never
 import numpy as np
 from msgspec import Struct, field
 
-from memoradb.core.arrays import distinct
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, IndexDefinition

@@ -14,9 +14,9 @@ from functools import partial
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import BoolArray, IntArray
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.core.values import Value
 
 from ...kernels.compile import Evaluator

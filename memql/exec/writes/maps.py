@@ -10,9 +10,9 @@ from typing import TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, ListColumn, take_or_null
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, take_or_null
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.footprint import weighed
+from memoradb.core.ram.footprint import weighed
 from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 from memoradb.storage.view import Element

@@ -14,8 +14,8 @@ from typing import Any, Final
 import numpy as np
 from msgspec import field
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
 from memoradb.storage.view import Direction
 

@@ -8,9 +8,9 @@ from typing import Any, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
-from memoradb.core.footprint import weighed
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.ram.footprint import weighed
 from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.values import Value
 

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, nullcontext
 
 from msgspec import Struct
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import MemQLError
 from memoradb.storage.view import Direction, Element, LinkShape, reads_of
 

@@ -14,8 +14,8 @@ from typing import Final
 
 from msgspec import Struct, field
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 
 from ..runtime.context import Context

@@ -14,8 +14,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import field
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import (
     Column,
     IntArray,
     Kind,
@@ -25,7 +25,7 @@ from memoradb.core.columns import (
     relationship_column,
 )
 from memoradb.core.errors import MemQLError, TypeMismatch
-from memoradb.core.footprint import weighed
+from memoradb.core.ram.footprint import weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element

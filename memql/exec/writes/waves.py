@@ -16,8 +16,8 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, Kind, TypedColumn
+from memoradb.core.columnar.batch import Batch, concat_batches
+from memoradb.core.columnar.columns import IntArray, Kind, TypedColumn
 from memoradb.core.errors import MemQLError
 
 from ..runtime.context import Context, batch_bytes

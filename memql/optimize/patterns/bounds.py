@@ -17,8 +17,8 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.calendar import DAY_SECONDS
-from memoradb.core.temporal_parts import canonical_name
+from memoradb.core.temporal.calendar import DAY_SECONDS
+from memoradb.core.temporal.parts import canonical_name
 
 from ...exec.ranges.bounds import AMOUNT, LIMIT, Bound, Shift, TimeUnit
 from ...plan.expr import (

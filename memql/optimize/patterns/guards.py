@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 from memoradb.storage.view import Element
 
 from ...exec.scans.index_lookup import Scan

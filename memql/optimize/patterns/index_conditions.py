@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ...cost.selectivity import RANGE_OPERATORS

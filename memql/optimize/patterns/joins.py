@@ -8,8 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.pieces import checked
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.concurrency.pieces import checked
 
 from ...plan.expr import Call, Expr, Or, Variable, free_variables
 from ...plan.failure import cannot_fail, failing_parts

@@ -28,9 +28,9 @@ from memoradb.clients.setup.files import File, OwnFile, SharedFile, shown
 from memoradb.clients.setup.launch import access_warning, shell_line
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, MemoraDBError
-from memoradb.core.hook_folder import CLOSED, HookFolder
-from memoradb.core.local_paths import is_same
-from memoradb.core.own_store import remote_store
+from memoradb.core.host.hook_folder import CLOSED, HookFolder
+from memoradb.core.host.local_paths import is_same
+from memoradb.core.host.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health

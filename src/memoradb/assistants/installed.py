@@ -12,7 +12,7 @@ from memoradb.clients.setup import NAME
 from memoradb.clients.setup.client import Client, Switch
 from memoradb.clients.setup.files import File, read, shown
 from memoradb.clients.setup.launch import HookCommand, Launch
-from memoradb.core.capture_scope import Scope, absolute
+from memoradb.core.host.capture_scope import Scope, absolute
 from memoradb.server.hook import REMOTE, SPACES
 
 from .install.clients import clients

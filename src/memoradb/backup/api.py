@@ -12,8 +12,8 @@ import msgspec
 
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import BackupError, ForeignDirectory, MemoraDBError, TargetUnavailable
-from memoradb.core.local_paths import database_path
-from memoradb.core.serializable import NOT_JSON, SerializableStruct
+from memoradb.core.host.local_paths import database_path
+from memoradb.core.scalars.serializable import NOT_JSON, SerializableStruct
 from memoradb.memql.past import time_of
 from memoradb.storage.disk.backup_targets import known_target, record_problem
 from memoradb.storage.disk.vfs import RealVfs

@@ -15,9 +15,9 @@ from typing import Final
 
 import msgspec
 
-from memoradb.core.codec import ZSTD_MAGIC
+from memoradb.core.encoding.codec import ZSTD_MAGIC
+from memoradb.core.encoding.keys import NONCE_BYTES, TAG_BYTES, seal, stretched, unseal
 from memoradb.core.errors import BackupError, ConfigurationError
-from memoradb.core.keys import NONCE_BYTES, TAG_BYTES, seal, stretched, unseal
 
 from .keys import VARIABLE
 from .repository import DAMAGE_HINT, Damaged

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.periods import UNITS_HINT, parse_period_us
+from memoradb.core.text.periods import UNITS_HINT, parse_period_us
 from memoradb.storage.checkpoint.expiry import before_jump, grace_us
 from memoradb.storage.log.boundaries import Boundary
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from memoradb.core.keys import KeySource
+from memoradb.core.encoding.keys import KeySource
 
 VARIABLE: Final = "MEMORADB_BACKUP_KEY"
 

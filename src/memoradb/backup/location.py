@@ -7,7 +7,7 @@ import re
 from typing import Final
 
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.local_paths import path_of
+from memoradb.core.host.local_paths import path_of
 
 from .folder import Folder
 from .target import Target

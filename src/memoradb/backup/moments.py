@@ -9,10 +9,10 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, CorruptionError, HistoryUnavailable
-from memoradb.core.temporal import LocalDateTime
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import LocalDateTime
 from memoradb.storage import changeset
 from memoradb.storage.history.setbacks import Setback, last_by_readings, obscuring, recorded_by
 from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed

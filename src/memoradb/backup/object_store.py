@@ -16,8 +16,8 @@ from functools import cache, lru_cache, partial
 from itertools import count
 from typing import Any, Final, TypeVar
 
-from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import BackupError, ConfigurationError, DiskFull, StorageError, TargetUnavailable
 from memoradb.core.extras import import_extra
 

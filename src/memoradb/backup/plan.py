@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import BackupError, HistoryUnavailable
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.manifest import PACKED, Manifest

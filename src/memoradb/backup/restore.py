@@ -14,11 +14,11 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
-from memoradb.core.mappings import unmap_unused
-from memoradb.core.serializable import SerializableStruct
-from memoradb.core.temporal import LocalDateTime
+from memoradb.core.ram.mappings import unmap_unused
+from memoradb.core.scalars.serializable import SerializableStruct
+from memoradb.core.temporal.datetimes import LocalDateTime
 from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.memql.time_zone import require_utc, zone_of

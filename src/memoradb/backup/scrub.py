@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 from typing import Final, Literal, TypeAlias
 
 from memoradb.core.clock import Clock
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 
 from .catalog import Piece
 from .repository import SMALL_BYTES, Damaged, Repository, manifest_names

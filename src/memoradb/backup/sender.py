@@ -8,11 +8,11 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.core.cancellation import check_cancelled
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.codec import crc32c
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import BackupError, StorageError
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.serializable import SerializableStruct
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED

@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.errors import BackupError, HistoryUnavailable, MemoraDBError
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.serializable import SerializableStruct
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.history.log_records import LogRecords

@@ -8,8 +8,8 @@ from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Final, TypeAlias
 
-from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, check_cancelled
 
 Progress: TypeAlias = Callable[[int, int], None]
 """Receives the finished and the total bytes, in the caller's thread. It may raise to cancel the work."""

@@ -14,7 +14,7 @@ from typing import Final
 
 from memoradb.backup.repository import Overtaken, manifest_names
 from memoradb.backup.sender import Sender
-from memoradb.core.cancellation import uninterrupted
+from memoradb.core.concurrency.cancellation import uninterrupted
 from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, ProposalDropped
 from memoradb.core.outcomes import in_doubt, patience_seconds
 from memoradb.storage.checkpoint.checkpointer import Checkpointer

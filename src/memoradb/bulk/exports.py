@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.extras import import_extra
 from memoradb.core.values import Value

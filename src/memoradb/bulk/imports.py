@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.local_paths import expanded
+from memoradb.core.host.local_paths import expanded
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:

@@ -4,5 +4,5 @@ Larger subcommands have their own modules: ``serve`` (with ``examples`` and ``me
 ``mcp`` (with ``mcp_holder``), ``cluster``, ``install``, ``window``, ``backup`` (and restore), ``sync``, ``encryption``,
 ``memory``, ``transfer`` (import and export), ``config``, ``tokens``, ``status``, ``calibrate`` and ``fuzz`` (with
 ``fuzz_watch``). They share ``options``, ``target`` (opening or connecting), ``output``, ``outline``, ``progress`` and
-``ending`` (signals and shutdown). Stored text goes through ``core.printable`` before it is printed.
+``ending`` (signals and shutdown). Stored text goes through ``core.text.printable`` before it is printed.
 """

@@ -13,7 +13,7 @@ import click
 
 import memoradb
 from memoradb.core.clock import monotonic
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .options import DatabasePath, LocalPath, data_option, json_option, store_option
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.server.settings import Settings
 
 from .config import with_settings

@@ -10,7 +10,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.server.settings import FILE_VARIABLE, SETTINGS, Setting, Settings
 
 from .options import LocalPath, json_option

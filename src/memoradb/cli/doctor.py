@@ -14,8 +14,8 @@ from memoradb.assistants.doctor import Doctor, Health, Problem
 from memoradb.assistants.install.choices import Installation
 from memoradb.clients.setup.files import shown
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.printable import printable
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
+from memoradb.core.text.printable import printable
 from memoradb.memory.operations.health import health as health_operation
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import directory

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .options import LocalPath, store_option
 
 if TYPE_CHECKING:
-    from memoradb.core.keys import KeySource
+    from memoradb.core.encoding.keys import KeySource
 
 
 def _key_options(prefix: str, which: str) -> Callable[[Any], Any]:
@@ -24,7 +24,7 @@ def _key_options(prefix: str, which: str) -> Callable[[Any], Any]:
 
 
 def _new_source(file: str | None, command: str | None, keyring: str | None) -> KeySource:
-    from memoradb.core.keys import KeySource, from_keyring
+    from memoradb.core.encoding.keys import KeySource, from_keyring
 
     if keyring is not None and file is command is None:
         from_keyring(keyring, create=True)
@@ -98,7 +98,7 @@ def rekey(data: str | None, data_key: bool, **keys: str | None) -> None:
     Your key only wraps the data key, so this takes a moment. If someone may have had both the old key and a copy of the
     store, add --data-key. After an interruption, run the command again.
     """
-    from memoradb.core.keys import KeySource
+    from memoradb.core.encoding.keys import KeySource
     from memoradb.storage.disk.vfs import RealVfs
     from memoradb.storage.opening import encrypting
 

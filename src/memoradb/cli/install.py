@@ -23,10 +23,10 @@ from memoradb.assistants.install.clients import clients
 from memoradb.clients.setup import NAME
 from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.launch import Launch, this_program
-from memoradb.core.capture_scope import Scope, absolute
 from memoradb.core.errors import AuthenticationError
-from memoradb.core.own_store import remote_store
-from memoradb.core.printable import printable
+from memoradb.core.host.capture_scope import Scope, absolute
+from memoradb.core.host.own_store import remote_store
+from memoradb.core.text.printable import printable
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.notes import drop_excluded
 

@@ -13,7 +13,7 @@ from memoradb.clients.setup import NAME, files
 from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.entries import SlotTaken
 from memoradb.clients.setup.launch import Launch, access_warning
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 
 class Edits:

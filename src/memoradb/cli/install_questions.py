@@ -17,8 +17,8 @@ from memoradb.assistants.install.language import proposed_model
 from memoradb.assistants.installed import known_clients
 from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.files import shown
-from memoradb.core.capture_scope import Scope
-from memoradb.core.printable import printable
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.text.printable import printable
 from memoradb.exchange import history
 from memoradb.memory.transfer.assistant_homes import Homes
 

@@ -17,11 +17,11 @@ import memoradb
 from memoradb.assistants.hook import following
 from memoradb.assistants.install.language import proposed_model
 from memoradb.clients.registry import ASSISTANTS
-from memoradb.core.capture_scope import Scope
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.extras import extra_hint
-from memoradb.core.person import this_person
-from memoradb.core.printable import printable
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.person import this_person
+from memoradb.core.text.printable import printable
 from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
 from memoradb.sharing.store import own_store
@@ -169,7 +169,7 @@ class Store:
 
     def _set_zone(self) -> None:
         """Give the store the machine's time zone. A new store takes it by itself."""
-        from memoradb.core.machine import machine_zone
+        from memoradb.core.host.machine import machine_zone
         from memoradb.memql.time_zone import set_zone
 
         if (zone := machine_zone()) and os.path.exists(self.directory):

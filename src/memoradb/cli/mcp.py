@@ -20,10 +20,10 @@ from socket import SHUT_RDWR, socket
 from typing import TYPE_CHECKING, BinaryIO, Final
 
 from memoradb.assistants.installed import captured_scopes
-from memoradb.core import model_marks
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
-from memoradb.core.local_paths import is_same, path_of
+from memoradb.core.host import model_marks
+from memoradb.core.host.local_paths import is_same, path_of
 from memoradb.server.mcp.relay import Client, Relay
 from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.attach import attach

@@ -54,7 +54,7 @@ class McpHolder:
     def _serve(self) -> None:
         with vital():
             from memoradb.core.clock import SystemClock
-            from memoradb.core.garbage import short_collections
+            from memoradb.core.ram.garbage import short_collections
             from memoradb.server.mcp.stream import converse  # loads the SDK, which takes a second
 
         threading.Thread(target=self._open_soon, name="memoradb-open", daemon=True).start()

@@ -19,10 +19,10 @@ from memoradb.cluster.management.status import working_voters
 from memoradb.cluster.member import RunningMember, open_member
 from memoradb.cluster.roster import Contact
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.sections import ready_to_hold
 from memoradb.core.errors import ConfigurationError, MembershipRefused, StorageError
-from memoradb.core.garbage import short_collections
-from memoradb.core.printable import printable
-from memoradb.core.sections import ready_to_hold
+from memoradb.core.ram.garbage import short_collections
+from memoradb.core.text.printable import printable
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
 from memoradb.server.log_queue import STDOUT

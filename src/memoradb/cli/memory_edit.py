@@ -19,7 +19,7 @@ import click
 from msgspec import Struct
 
 from memoradb.core.errors import MemQLError
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.exchange.editing import Plan, apply, compare, entries
 from memoradb.exchange.markdown import Entry
 from memoradb.exchange.markdown_files import Export, write_file

@@ -13,10 +13,10 @@ import click
 
 from memoradb.assistants.install.choices import Installation
 from memoradb.backup.keys import read_key
-from memoradb.core.capture_scope import Scope
 from memoradb.core.errors import ArgumentError, MemoraDBError
-from memoradb.core.printable import printable
-from memoradb.core.text_files import check_encoding
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.text.printable import printable
+from memoradb.core.text.text_files import check_encoding
 from memoradb.exchange import formats, history, importing, note_files, recognising, sealed
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from memoradb.core.errors import ConfigurationError, MemoraDBError
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.memory.model.headings import is_note
 from memoradb.memory.model.location import cited
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import click
 
-from memoradb.core.local_paths import database_path, expanded
+from memoradb.core.host.local_paths import database_path, expanded
 
 IMPORTED: Final = "graph.memoradb"
 """Where an import goes without ``--data``. MEMORADB_DATA is ignored, since it usually names a person's memories."""
@@ -169,7 +169,7 @@ def json_option(command: Any) -> Any:
 
 def project_named(name: str | None) -> str | None:
     """Return the project that an option names, where ``.`` is that of the working directory."""
-    from memoradb.core.repository import place_of
+    from memoradb.core.host.repository import place_of
 
     if name == "." and not (name := place_of(".").project):
         raise click.UsageError("`.` means the project of this folder, but a home, system or temporary folder is none.")

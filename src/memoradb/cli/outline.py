@@ -6,8 +6,8 @@ import textwrap
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core.printable import printable
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
+from memoradb.core.text.printable import printable
 from memoradb.display.notation import cell
 from memoradb.memory.model.location import cited
 from memoradb.memory.outputs import Location

@@ -13,7 +13,7 @@ from typing import Any, Final
 import click
 import msgspec
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.result import Result, changes, counted
 from memoradb.server.formats.http_values import json_bytes, json_value
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import click
 
 from memoradb.core.clock import monotonic
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 
 @contextmanager

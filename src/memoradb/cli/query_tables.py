@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 import memoradb
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .output import show
 from .progress import progress

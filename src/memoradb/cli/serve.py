@@ -20,10 +20,10 @@ import click
 import memoradb
 from memoradb.bucket.places import store_at
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.sections import ready_to_hold
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
-from memoradb.core.garbage import short_collections
-from memoradb.core.printable import printable
-from memoradb.core.sections import ready_to_hold
+from memoradb.core.ram.garbage import short_collections
+from memoradb.core.text.printable import printable
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following

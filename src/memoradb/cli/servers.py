@@ -8,7 +8,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.server.settings import Settings
 
 from .options import format_option, target_options

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown, StorageError
-from memoradb.core.printable import printable
-from memoradb.core.text_files import Undecodable
+from memoradb.core.text.printable import printable
+from memoradb.core.text.text_files import Undecodable
 from memoradb.memql.syntax.completion import Names, read_names
 
 from .batch_progress import batch_progress

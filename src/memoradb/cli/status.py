@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from memoradb.core.errors import StorageError
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.sharing.holder import Holder, holder_of
 
 from .copies import copies_of, line_of

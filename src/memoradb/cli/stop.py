@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import click
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .options import data_option
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.sharing.store import directory
 
 from .options import LocalPath, json_option, store_option

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .options import LocalPath
 from .transfer import elements, split_group

@@ -16,8 +16,8 @@ import click
 import msgspec
 
 import memoradb
-from memoradb.core.local_paths import IN_MEMORY
-from memoradb.core.printable import printable
+from memoradb.core.host.local_paths import IN_MEMORY
+from memoradb.core.text.printable import printable
 from memoradb.sharing.store import VARIABLE, directory
 
 if TYPE_CHECKING:

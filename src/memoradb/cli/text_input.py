@@ -11,7 +11,7 @@ from typing import Final, cast
 
 import click
 
-from memoradb.core.text_files import Decoder, Undecodable, decode
+from memoradb.core.text.text_files import Decoder, Undecodable, decode
 
 _STANDARD_INPUT: Final = "Standard input"
 

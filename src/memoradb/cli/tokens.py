@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.server.settings import Settings
 from memoradb.sharing.store import directory
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import click
 from click.core import ParameterSource
 
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 
 from .options import IMPORTED, DatabasePath, LocalPath, target_options
 

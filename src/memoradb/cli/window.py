@@ -19,7 +19,7 @@ import click
 
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, StorageError
-from memoradb.core.garbage import short_collections
+from memoradb.core.ram.garbage import short_collections
 from memoradb.server.app import listening_socket
 from memoradb.server.client.assistant import Remote
 from memoradb.server.config import ServerConfig

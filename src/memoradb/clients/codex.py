@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from memoradb.core.own_store import OFF_VARIABLE
+from memoradb.core.host.own_store import OFF_VARIABLE
 
 from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from memoradb.core.own_store import OFF_VARIABLE
+from memoradb.core.host.own_store import OFF_VARIABLE
 
 from .declaration import Additions, Assistant, Hooks, Kept, Naming, OwnFiles, context_reply
 from .folders import folder_in

@@ -221,7 +221,7 @@ def _past(database: Path) -> Iterator[PastSession]:
 
 def _owners_records(rows: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     """Yield the records of the turns that the owner began. Several senders may share a session."""
-    from memoradb.core.codec import zstd  # only an import needs it
+    from memoradb.core.encoding.codec import zstd  # only an import needs it
 
     is_owners = False
     for row in rows:

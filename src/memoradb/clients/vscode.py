@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from memoradb.core.local_paths import path_of
+from memoradb.core.host.local_paths import path_of
 
 from . import copilot
 from .declaration import Assistant, Hooks, Kept, OwnFiles

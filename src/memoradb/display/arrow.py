@@ -9,15 +9,15 @@ from typing import Any
 import numpy as np
 import pyarrow
 
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import TypedColumn
-from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.packed_vectors import pack
-from memoradb.core.temporal import Duration, Zone, format_offset
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, filled
-from memoradb.core.temporal_python import PythonLike
+from memoradb.core.columnar.columns import TypedColumn
+from memoradb.core.columnar.detached_strings import DetachedStrings
+from memoradb.core.encoding.packed_vectors import pack
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind, filled
+from memoradb.core.temporal.datetimes import Duration, Zone, format_offset
+from memoradb.core.temporal.python import PythonLike
 from memoradb.core.values import INTEGER_MIN
-from memoradb.core.vectors import Vector
 from memoradb.memql.result import Shown, values_of
 
 from .columns import ResultColumn, shared_zone, ticks

@@ -10,11 +10,11 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat, lift, take_or_null
-from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.temporal import Zone
-from memoradb.core.temporal_columns import KINDS, TYPES, TemporalColumn, TemporalKind, temporal_column
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn, concat, lift, take_or_null
+from memoradb.core.columnar.detached_strings import DetachedStrings
+from memoradb.core.temporal.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.temporal.columns import KINDS, TYPES, TemporalColumn, TemporalKind, temporal_column
+from memoradb.core.temporal.datetimes import Zone
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, values_of
 

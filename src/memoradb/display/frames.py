@@ -8,10 +8,10 @@ from typing import Any, Final
 import numpy as np
 import pandas
 
-from memoradb.core.calendar import DAY_NS, zone
-from memoradb.core.columns import Kind, TypedColumn
-from memoradb.core.temporal import Duration
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, filled
+from memoradb.core.columnar.columns import Kind, TypedColumn
+from memoradb.core.temporal.calendar import DAY_NS, zone
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind, filled
+from memoradb.core.temporal.datetimes import Duration
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
 from .columns import ResultColumn, shared_zone, ticks

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from typing import Final
 
-from memoradb.core.printable import printable
-from memoradb.core.temporal_python import PythonLike
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.python import PythonLike
+from memoradb.core.text.printable import printable
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.core.vectors import Vector
 from memoradb.memql.syntax.print_expressions import print_map_key, print_string
 
 NUMBERS_MAX: Final = 16

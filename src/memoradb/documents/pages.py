@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from unicodedata import normalize
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.text_files import check_encoding
+from memoradb.core.text.text_files import check_encoding
 
 from . import word_parts
 from .main_text import remove_surroundings

@@ -16,7 +16,7 @@ from itertools import pairwise, zip_longest
 from pathlib import PureWindowsPath
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_without_git
+from memoradb.core.host.repository import SHARED_BRANCHES, Place, name_of_remote, place_without_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, Storing, as_item, session_in
 from memoradb.memory.operations.capture import capture

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.git import LOG, run_git
-from memoradb.core.git_history import read_history, read_tip
-from memoradb.core.repository import is_git_directory, place_of_git
+from memoradb.core.host.git import LOG, run_git
+from memoradb.core.host.git_history import read_history, read_tip
+from memoradb.core.host.repository import is_git_directory, place_of_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.metadata import fields_of
 from memoradb.memory.model.conversation import Kind

@@ -13,8 +13,8 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
 
-from memoradb.core.folders import is_within
-from memoradb.core.repository import (
+from memoradb.core.host.folders import is_within
+from memoradb.core.host.repository import (
     SHARED_BRANCHES,
     Place,
     has_had_branch,

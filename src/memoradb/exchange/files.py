@@ -23,7 +23,7 @@ from unicodedata import normalize
 
 from msgspec import Struct
 
-from memoradb.core.codec import zstd
+from memoradb.core.encoding.codec import zstd
 
 from .report import Report
 

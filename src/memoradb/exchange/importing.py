@@ -28,8 +28,8 @@ from memoradb.core.errors import (
     MemoraDBError,
     TypeMismatch,
 )
-from memoradb.core.heap import give_back_freed_memory
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
+from memoradb.core.ram.heap import give_back_freed_memory
 from memoradb.core.version import OLDEST_FOR_IMPORTS, VERSION_QUERY, peer_problem
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.core.text_files import decode_leniently
+from memoradb.core.text.text_files import decode_leniently
 
 from .files import READ_ERRORS, File, start_of
 from .formats import signal_export

@@ -17,7 +17,7 @@ from urllib.parse import quote, unquote
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.memory.model.fields import Use, named, type_of
 
 HEADER: Final = """\

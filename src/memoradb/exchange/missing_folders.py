@@ -7,8 +7,8 @@ import shlex
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from memoradb.core.folders import is_absolute, path_from_any_home
-from memoradb.core.repository import home_folder
+from memoradb.core.host.folders import is_absolute, path_from_any_home
+from memoradb.core.host.repository import home_folder
 from memoradb.database import Database
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.reach import REACH, reach_of

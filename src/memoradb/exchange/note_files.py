@@ -16,8 +16,8 @@ from msgspec.structs import replace
 
 from memoradb.clients.declaration import Kept
 from memoradb.core.extras import extra_hint
-from memoradb.core.repository import place_of
-from memoradb.core.text_files import Undecodable
+from memoradb.core.host.repository import place_of
+from memoradb.core.text.text_files import Undecodable
 from memoradb.documents import pages
 from memoradb.documents.markup import NOTION_ID, PLACEHOLDER, with_code_marked
 from memoradb.documents.outlines import parts, pieces

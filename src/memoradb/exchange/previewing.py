@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from msgspec import Struct, field
 
-from memoradb.core import calendar
+from memoradb.core.temporal import calendar
 from memoradb.memory.model.masking import mask_inputs
 
 SAMPLES_MAX: Final = 8

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from memoradb.clients.reading.past import Past
 from memoradb.clients.reading.records import json_object
 from memoradb.core.errors import ArgumentError
-from memoradb.core.repository import is_git_directory
-from memoradb.core.text_files import Undecodable, decode_leniently
+from memoradb.core.host.repository import is_git_directory
+from memoradb.core.text.text_files import Undecodable, decode_leniently
 from memoradb.documents.pages import Unreadable
 from memoradb.memory.transfer.declarations import Document
 

@@ -15,8 +15,8 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct
 
-from memoradb.core.calendar import SECOND_NS
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.local_time import days_meant
 from memoradb.memory.operations.capture import may_say

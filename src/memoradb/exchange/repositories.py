@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.git import PROMPT_SECONDS, run_git
-from memoradb.core.repository import Place
+from memoradb.core.host.git import PROMPT_SECONDS, run_git
+from memoradb.core.host.repository import Place
 
 
 def inputs_to_follow(place: Place) -> dict[str, Any] | None:

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from memoradb.core.text_files import Undecodable
+from memoradb.core.text.text_files import Undecodable
 from memoradb.documents.paragraphs import with_line_feeds
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.remind import BRIEFING_BYTES

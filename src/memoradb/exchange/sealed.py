@@ -14,8 +14,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import IO, TYPE_CHECKING, Final
 
+from memoradb.core.encoding.keys import NONCE_BYTES, TAG_BYTES, seal, stretched, unseal
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.keys import NONCE_BYTES, TAG_BYTES, seal, stretched, unseal
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

@@ -29,7 +29,7 @@ from memoradb.clients.reading.records import (
     value_at,
 )
 from memoradb.clients.registry import ASSISTANTS, DEFAULT
-from memoradb.core.model_marks import is_marked
+from memoradb.core.host.model_marks import is_marked
 from memoradb.memory.model.conversation import Storing
 from memoradb.memory.text.off_record import EXTENTS, Extent, is_bare_request, kept_out_by, named_extent
 from memoradb.memory.text.redacting import has_private

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from functools import cache, cached_property
 from typing import Any
 
-from memoradb.core.repository import place_of
+from memoradb.core.host.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import erased_among
 from memoradb.memory.text.contact_details import details_in

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 
 import memoradb
 from memoradb.core.extras import extra_hint
-from memoradb.core.temporal_python import PythonLike
+from memoradb.core.temporal.python import PythonLike
 from memoradb.storage.text.tokens import tokens
 
 try:

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 from memoradb.backend import options_of
 from memoradb.bulk.open_tables.manifest import read_manifest
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import (
     ArgumentError,
     DatabaseClosed,
@@ -24,9 +24,9 @@ from memoradb.core.errors import (
     TablesChanged,
 )
 from memoradb.core.extras import import_extra
+from memoradb.core.host.machine import machine_memory
 from memoradb.core.limits import QUERY_MEMORY_BYTES
-from memoradb.core.machine import machine_memory
-from memoradb.core.printable import printable
+from memoradb.core.text.printable import printable
 from memoradb.core.values import Value
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters

@@ -33,7 +33,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.garbage import collection_deferred
+from memoradb.core.ram.garbage import collection_deferred
 from memoradb.database import Database
 from memoradb.memory.embed.hashed import embed_many
 

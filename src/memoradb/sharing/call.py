@@ -9,8 +9,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.clock import monotonic
-from memoradb.core.forks import keep_from_children
-from memoradb.core.signals import is_from_handler
+from memoradb.core.concurrency.forks import keep_from_children
+from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.version import __version__, peer_problem
 
 from .door import GREETING_SECONDS, LOOPBACK

@@ -141,7 +141,9 @@ def converse[T](
                 try:
                     piece = connection.recv(step - len(given))
                 except TimeoutError as error:
-                    from memoradb.core.signals import is_from_handler  # a hook's start does without its imports
+                    from memoradb.core.concurrency.signals import (
+                        is_from_handler,  # a hook's start does without its imports
+                    )
 
                     if monotonic() > end or is_from_handler(error):
                         raise

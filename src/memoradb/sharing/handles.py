@@ -18,10 +18,10 @@ from weakref import WeakValueDictionary, ref
 from msgspec import structs
 
 from memoradb.backend import ForwardingBackend, Settings
-from memoradb.core import sections
-from memoradb.core.finalizers import when_dropped
-from memoradb.core.forks import reset_in_children
-from memoradb.core.locks import SectionLock
+from memoradb.core.concurrency import sections
+from memoradb.core.concurrency.finalizers import when_dropped
+from memoradb.core.concurrency.forks import reset_in_children
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database

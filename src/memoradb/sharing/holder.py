@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from memoradb.core import sections
+from memoradb.core.concurrency import sections
 from memoradb.core.lock_file import read_holder
 from memoradb.core.version import __version__
 

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 import psutil
 
 from memoradb.core.clock import monotonic
-from memoradb.core.local_paths import is_same
+from memoradb.core.host.local_paths import is_same
 
 from .leaving import dismiss
 from .store import VARIABLE, own_store

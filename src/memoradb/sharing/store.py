@@ -2,8 +2,8 @@
 
 import os
 
-from memoradb.core.local_paths import database_path
-from memoradb.core.own_store import OFF_VARIABLE, VARIABLE, own_store
+from memoradb.core.host.local_paths import database_path
+from memoradb.core.host.own_store import OFF_VARIABLE, VARIABLE, own_store
 
 
 def is_switched_off() -> bool:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import msgspec
 from msgspec import Struct
 
-from memoradb.core.serializable import SerializableStruct
+from memoradb.core.scalars.serializable import SerializableStruct
 from memoradb.core.spaces import empty_restriction
 
 if TYPE_CHECKING:

@@ -14,8 +14,8 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core import sections
 from memoradb.core.clock import monotonic
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import DatabaseClosed
 from memoradb.memql.past import CatchUp
 from memoradb.storage.erasure.register import Copy, Kind

@@ -8,8 +8,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.locks import SectionLock
 from memoradb.storage.background.job import Policy
 from memoradb.storage.erasure.register import Copy, Kind
 

@@ -22,7 +22,7 @@ from memoradb.backup.encryption import Encrypted, unlock
 from memoradb.backup.folder import Vanished
 from memoradb.backup.repository import Damaged, Overtaken
 from memoradb.backup.target import Stat, Target
-from memoradb.core.codec import ZSTD_MAGIC
+from memoradb.core.encoding.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError, CorruptionError, ForeignDirectory, TargetUnavailable
 from memoradb.memory.sync.segments import Packed, Segment, check, encode
 from memoradb.storage.opening.directory import is_systems

@@ -20,10 +20,10 @@ import msgspec
 from msgspec import Struct
 
 from memoradb.backup.target import Target
+from memoradb.core.encoding.keys import KeySource, seal
 from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError, StorageError, WriteConflict
-from memoradb.core.keys import KeySource, seal
+from memoradb.core.host.person import this_person
 from memoradb.core.origin import Origin
-from memoradb.core.person import this_person
 from memoradb.memory.call import Call
 from memoradb.memory.sync import confirmations, replica, undecided
 from memoradb.memory.sync.batches import first_batches

@@ -4,7 +4,7 @@ import pytest
 
 from memoradb.assistants.hook import command, missed
 from memoradb.clients.registry import ASSISTANTS
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.exchange.transcripts import turns
 from memoradb.server.hook.events import parse
 from tests.assistants.claude_sessions import Client

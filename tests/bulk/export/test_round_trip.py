@@ -11,12 +11,12 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import ArgumentError
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
 from tests.bulk.graph_content import content
 
 FORMS = {

@@ -13,9 +13,9 @@ import memoradb
 from memoradb.bulk.loading import fitting
 from memoradb.bulk.loading.ledger import Ledger
 from memoradb.cli.main import commands
-from memoradb.core import serde
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.encoding import serde
 from memoradb.core.errors import DiskFull, MemoryLimitExceeded, ReadOnlyDatabase
-from memoradb.core.text_column import TextColumn
 from memoradb.database import open_here
 from memoradb.storage.engine import Engine
 

@@ -12,6 +12,7 @@ from unittest.mock import patch
 import pytest
 
 import memoradb
+from memoradb.core.encoding.serde import decode
 from memoradb.core.errors import (
     ArgumentError,
     ConfigurationError,
@@ -20,7 +21,6 @@ from memoradb.core.errors import (
     ForeignDirectory,
     TablesChanged,
 )
-from memoradb.core.serde import decode
 from tests.cli import command
 from tests.sharing.elsewhere import open_elsewhere
 

@@ -17,7 +17,7 @@ from memoradb.bulk.files import blocks
 from memoradb.bulk.readers.csv import reader as csv
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, TooManyBadRows
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.temporal.parse import parse_datetime
 
 
 def write(path: Path, text: str) -> Path:

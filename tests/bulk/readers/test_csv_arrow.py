@@ -5,9 +5,9 @@ import pytest
 from memoradb.bulk.mapping.header import Field
 from memoradb.bulk.readers.csv.arrow_blocks import ArrowBlocks
 from memoradb.bulk.readers.table import Form, Wanted
-from memoradb.core.csv_records import Dialect
-from memoradb.core.list_columns import TypedLists
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.list_columns import TypedLists
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.text.csv_records import Dialect
 
 
 def read(field, texts):

@@ -3,8 +3,8 @@
 import pytest
 
 from memoradb.bulk.loading.engine_graph import _EngineWriter
-from memoradb.core.columns import RaggedColumn
-from memoradb.core.vectors import Vector
+from memoradb.core.columnar.columns import RaggedColumn
+from memoradb.core.scalars.vectors import Vector
 
 pyarrow = pytest.importorskip("pyarrow")
 parquet = pytest.importorskip("pyarrow.parquet")

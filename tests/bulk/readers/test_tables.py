@@ -6,7 +6,7 @@ import pytest
 
 from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ArgumentError, EntityNotFound, MissingExtra, TooManyBadRows
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 
 pyarrow = pytest.importorskip("pyarrow")
 feather = pytest.importorskip("pyarrow.feather")

@@ -4,9 +4,9 @@ import pyarrow
 import pytest
 
 import memoradb
+from memoradb.core.columnar.vector_columns import VectorColumn
 from memoradb.core.errors import ArgumentError
-from memoradb.core.vector_columns import VectorColumn
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 from memoradb.storage.arrow import column_of
 
 

@@ -123,7 +123,7 @@ def test_an_export_is_what_apoc_writes(db, tmp_path):
 
 def test_a_value_that_its_text_would_not_give_back_is_encoded(tmp_path):
     from memoradb.bulk.values.typed_json import from_json, to_json
-    from memoradb.core.temporal import DateTime
+    from memoradb.core.temporal.datetimes import DateTime
 
     # An offset that the zone's clocks never had: text with both is refused.
     odd = DateTime(0, 0, 5 * 3600, "Europe/Stockholm")

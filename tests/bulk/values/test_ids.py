@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.bulk.values.ids import TABLE_PLACES_MIN, IdMap, Keys
-from memoradb.core.columns import Kind, ListColumn, TypedColumn
+from memoradb.core.columnar.columns import Kind, ListColumn, TypedColumn
 from memoradb.storage.arrow import column_of
 
 texts = st.sampled_from(

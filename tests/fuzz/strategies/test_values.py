@@ -2,7 +2,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.serde import encode
+from memoradb.core.encoding.serde import encode
 from memoradb.fuzz.oracles.reference.interpreter import Reference
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.given import values

@@ -8,8 +8,8 @@ import pytest
 from msgspec import msgpack, structs
 
 import memoradb
-from memoradb.core.arrays import slots_of
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.numeric.arrays import slots_of
 from memoradb.core.spaces import Spaces
 from memoradb.memory.documents import reader, upkeep
 from memoradb.memory.documents.fields import Shown, stored_of

@@ -4,10 +4,10 @@ import random
 from contextlib import suppress
 
 import memoradb
-from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.rng import SeededRandom
+from memoradb.core.temporal.calendar import SECOND_NS
 
 WORDS = ("quokka", "Ada", "kiln", "planned", "Ann", "ferry", "0171 5550123", "Bo")
 

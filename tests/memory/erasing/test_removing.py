@@ -5,7 +5,7 @@ from itertools import pairwise, product
 import pytest
 
 import memoradb
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.memory.graph.erased import Identity, by_id, ids_in, named_source
 from tests.memory.erasing.graphs import build
 from tests.memory.graph.marks import marks_in

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.memory.graph.erased import Identity, by_id, ids_in, source_of
 from memoradb.memory.model import pieces
 from tests.memory.graph.marks import marks_in

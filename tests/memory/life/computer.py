@@ -13,8 +13,8 @@ from zlib import crc32
 import memoradb
 from memoradb.core.caller import Caller
 from memoradb.core.clock import SystemClock
+from memoradb.core.host.repository import Place
 from memoradb.core.origin import MODEL_TOOL, Origin
-from memoradb.core.repository import Place
 from memoradb.core.spaces import Spaces
 from memoradb.exchange import json_lines
 from memoradb.exchange.importing import import_source

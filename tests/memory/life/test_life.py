@@ -23,8 +23,8 @@ from hypothesis.stateful import (
 )
 
 import memoradb
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
+from memoradb.core.temporal.calendar import DAY_NS
 from tests import campaigns
 from tests.memory.life.computer import (
     CHANGES,

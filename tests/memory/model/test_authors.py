@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 import memoradb
+from memoradb.core.host.person import Person, name_file, this_person
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL
-from memoradb.core.person import Person, name_file, this_person
 from memoradb.exchange import json_lines
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.importing import import_source

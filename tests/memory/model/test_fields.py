@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.exchange import editing, json_lines
 from memoradb.exchange.report import Remarks
 from memoradb.memory.fields import Choice, Level, plain

@@ -6,8 +6,8 @@ import pytest
 
 import memoradb
 from memoradb.core.caller import Caller
-from memoradb.core.folders import path_from_home
-from memoradb.core.repository import Place
+from memoradb.core.host.folders import path_from_home
+from memoradb.core.host.repository import Place
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memql.options import Options

@@ -6,7 +6,7 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.temporal.datetimes import DAY_NS
 from memoradb.memory.upgrading import clear_record
 
 

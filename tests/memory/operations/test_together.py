@@ -10,7 +10,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.exchange import json_lines
 from tests.memory.operations.ageing import DAY, clock, db, memory, model
 

@@ -11,7 +11,7 @@ from msgspec.structs import asdict, replace
 
 import memoradb
 from memoradb.core.caller import OWNER
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.model.authors import Authors
 from memoradb.memory.ranking.searching import run_search

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from memoradb.core.temporal import DAY_NS
+from memoradb.core.temporal.datetimes import DAY_NS
 from tests.memory.ranking.chats import FRIDAY, MONDAY, SATURDAY, THURSDAY, TUESDAY, WEDNESDAY, chat, opened, recalled
 
 DAYS = {"Old": MONDAY - timedelta(days=30), "Mon": MONDAY, "Tue": TUESDAY, "Wed": WEDNESDAY, "Thu": THURSDAY}

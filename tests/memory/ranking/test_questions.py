@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.layer import MemoryLayer

@@ -8,7 +8,7 @@ from typing import Any, cast
 import pytest
 
 import memoradb
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal.datetimes import DateTime
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.ranking import ranking
 from memoradb.memory.ranking.later import BEYOND

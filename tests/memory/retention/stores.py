@@ -3,8 +3,8 @@
 from datetime import UTC, datetime
 
 import memoradb
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
+from memoradb.core.temporal.calendar import DAY_NS
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 

@@ -6,8 +6,8 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.pieces import slices
 from memoradb.core.errors import ArgumentError, ConfigurationError
-from memoradb.core.pieces import slices
 from memoradb.core.rng import SeededRandom
 from memoradb.memory.ids import Ids
 from memoradb.memory.sync import replica, segments

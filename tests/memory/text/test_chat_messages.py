@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.memory.text.chat_messages import read_message, read_messages
 
 CALL = {"id": "1", "type": "function", "function": {"name": "weather", "arguments": "{}"}}

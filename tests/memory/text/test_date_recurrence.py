@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.memory.text.date_recurrence import recurrences
 
 

@@ -8,7 +8,7 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.text import dates
 from memoradb.memory.text.dates import date_of, day_of, referred

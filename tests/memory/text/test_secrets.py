@@ -4,8 +4,8 @@ from random import Random
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import Cancelled
 from memoradb.memory.text.secrets import MARK, for_key, masked, stored_forms, without_repeats, without_secrets
 from tests.memory.text.links import DOCUMENT, LINK

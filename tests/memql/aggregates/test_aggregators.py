@@ -9,10 +9,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import ArithmeticOverflow
 from memoradb.core.semantics import equivalence_key, order_key
-from memoradb.core.temporal import Date, at_instant
+from memoradb.core.temporal.datetimes import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef
 from memoradb.memql.aggregates.factory import aggregator
 from memoradb.memql.functions.aggregate import deviation

@@ -5,7 +5,7 @@ import random
 import numpy as np
 import pytest
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.values import NodeRef
 from memoradb.memql.aggregates import distinct, sorted_set
 from memoradb.memql.aggregates.factory import aggregator

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from memoradb.fuzz.oracles.reference import aggregates as reference

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.memql.aggregates.factory import aggregator
 from memoradb.memql.aggregates.sums import Sum
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import (
     Cancelled,
     DeadlineExceeded,

@@ -6,7 +6,7 @@ import re
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DivisionByZero, MemoraDBError, QueryMemoryExceeded, WriteConflict
 from memoradb.memql.compiled import runner, source, support, tier
 from memoradb.memql.options import Options

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import memoradb
+from memoradb.core.concurrency.sections import ready_to_hold
 from memoradb.core.origin import Origin
-from memoradb.core.sections import ready_to_hold
 from memoradb.memql.options import Options
 from memoradb.storage.log import writer
 from tests.harness.tree import ROOT

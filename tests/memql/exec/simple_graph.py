@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.batch import Batch
 from memoradb.core.clock import Clock, ManualClock
-from memoradb.core.columns import Column, lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, lift
 from memoradb.core.rng import SeededRandom
 from memoradb.core.semantics import equals
 from memoradb.core.values import Value

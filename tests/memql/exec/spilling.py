@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.core.errors import DiskFull, MemQLError
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Frame, Operator

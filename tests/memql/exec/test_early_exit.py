@@ -150,7 +150,7 @@ def test_outer_batches_are_cut_by_the_output_that_they_cause():
     inner_plan = Expand(scan, "a", None, "b", (), Direction.OUT, estimate=Estimate(16.0))
     graph = hubs(1, 1)
     slices = OutputSlices(inner_plan, a_context(graph))
-    from memoradb.core.batch import Batch
+    from memoradb.core.columnar.batch import Batch
 
     outer = Batch({}, 10_000)
     sizes = []
@@ -165,7 +165,7 @@ def test_outer_batches_are_cut_by_the_output_that_they_cause():
 
 def test_what_gives_no_more_rows_than_it_is_asked_for_is_not_cut():
     slices = OutputSlices(ArgumentScan(estimate=Estimate(16.0)), a_context(hubs(1, 1)))
-    from memoradb.core.batch import Batch
+    from memoradb.core.columnar.batch import Batch
 
     assert [piece.length for piece in slices.of(Batch({}, 10_000))] == [10_000]
 

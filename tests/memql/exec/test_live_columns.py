@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.columns import lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import lift
 from memoradb.memql.exec.rows.filter import Filter
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Frame, Operator

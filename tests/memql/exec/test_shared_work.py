@@ -110,7 +110,7 @@ def writing_subqueries(draw: random.Random) -> str:
 @pytest.fixture
 def tiny_thresholds():
     names = thresholds.under(
-        "core.columns.SHARED_ITEMS_MIN",
+        "core.columnar.columns.SHARED_ITEMS_MIN",
         "memql.exec.paths.connecting_relationships.",
         "memql.exec.paths.groups.FIRST_SEARCHES",
         "memql.exec.paths.intersect.",

@@ -11,10 +11,10 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.coercion import format_float
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.rng import SeededRandom
-from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.scalars.coercion import format_float
+from memoradb.core.temporal.parse import parse_datetime
 from memoradb.memql.functions.registry import all_functions
 from memoradb.memql.types import Type
 

@@ -3,10 +3,11 @@
 import pytest
 
 import memoradb
-from memoradb.core import allocation, limits, strings
-from memoradb.core.cancellation import Cancellation
+from memoradb.core import limits
 from memoradb.core.clock import SystemClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, LimitError, QueryMemoryExceeded
+from memoradb.core.scalars import allocation, strings
 from memoradb.memql.options import Options
 
 SHARED = "reduce(l = [1], i IN range(1, 40) | [[l], [l]])"

@@ -10,7 +10,7 @@ import pytest
 import memoradb
 from memoradb.core import limits
 from memoradb.core.caller import Caller
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import (
     ArgumentError,
     Cancelled,

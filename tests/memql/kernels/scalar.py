@@ -1,6 +1,6 @@
 """The scalar semantics that kernels are compared with."""
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels.compile import apply_scalar
 

@@ -5,9 +5,9 @@ import math
 import numpy as np
 from hypothesis import strategies as st
 
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
-from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.temporal import Date, at_instant
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.temporal.datetimes import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef, RelationshipRef
 
 integers = st.one_of(

@@ -4,7 +4,7 @@ from math import inf
 
 import pytest
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.memql.kernels.arithmetic import arithmetic_kernel
 
 

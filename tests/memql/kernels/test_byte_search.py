@@ -9,11 +9,11 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ListColumn, StringColumn
-from memoradb.core.encoded_order import not_after
-from memoradb.core.encoded_strings import EncodedStrings
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, StringColumn
+from memoradb.core.columnar.encoded_order import not_after
+from memoradb.core.columnar.encoded_strings import EncodedStrings
+from memoradb.core.concurrency.pieces import utf8
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.pieces import utf8
 from memoradb.core.semantics import order_key
 from memoradb.fuzz.thresholds import tiny
 from memoradb.memql.kernels import compare, strings
@@ -61,7 +61,7 @@ class TestOnFewStrings:
     @pytest.fixture(autouse=True)
     def as_bytes(self) -> Iterator[None]:
         kernels = ("per_string.FEW_ROWS", "per_string.FEW_STRINGS", "string_sort.WANTED_SHARE")
-        core = ("core.encoded_order.DECODED_MAX", "core.encoded_strings.ENCODED_MIN")
+        core = ("core.columnar.encoded_order.DECODED_MAX", "core.columnar.encoded_strings.ENCODED_MIN")
         with tiny([*core, "storage.properties.dictionary.COPIED_MIN", *(f"memql.kernels.{name}" for name in kernels)]):
             yield
 

@@ -5,7 +5,7 @@ import tracemalloc
 import pytest
 
 import memoradb
-from memoradb.core.columns import MapColumn, RaggedColumn
+from memoradb.core.columnar.columns import MapColumn, RaggedColumn
 from memoradb.core.errors import QueryMemoryExceeded
 from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.agreement import Comparison, Prepared, Verdict

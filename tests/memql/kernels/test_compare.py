@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ConstantColumn, StringColumn, lift
-from memoradb.core.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.columns import ConstantColumn, StringColumn, lift
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
 from memoradb.core.semantics import equals
 from memoradb.memql.kernels.compare import KERNELS, equal
 from memoradb.memql.kernels.per_string import Memo

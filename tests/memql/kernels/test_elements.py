@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ElementIds
+from memoradb.core.columnar.columns import ConstantColumn, ElementIds
 from memoradb.core.errors import EntityNotFound, WriteConflict
 from memoradb.memql.exec.runtime import context
 from memoradb.memql.kernels import compile as compiler

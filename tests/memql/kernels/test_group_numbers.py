@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ConstantColumn, ListColumn, StringColumn, TypedColumn, lift, node_column
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, StringColumn, TypedColumn, lift, node_column
 from memoradb.core.semantics import equivalence_key
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.memql.kernels.group_numbers import GroupNumbers
 from memoradb.memql.kernels.integer_table import IntegerTable
 from tests import campaigns

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import Kind, TypedColumn, concat, lift
+from memoradb.core.columnar.columns import Kind, TypedColumn, concat, lift
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.memql.kernels import grouping
 from memoradb.memql.kernels.grouping import (

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import Column, ConstantColumn, lift
+from memoradb.core.columnar.columns import Column, ConstantColumn, lift
 from memoradb.core.errors import ArithmeticOverflow, MemQLError
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import compare, numeric, strings

@@ -6,15 +6,15 @@ from itertools import product
 import numpy as np
 import pytest
 
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS, SECOND_NS
-from memoradb.core.columns import ConstantColumn, ListColumn, MapColumn, RaggedColumn, lift
-from memoradb.core.duration_columns import DurationColumn
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, MapColumn, RaggedColumn, lift
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.semantics import property_of
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
-from memoradb.core.temporal_arrays import DAYS_MAX, SECONDS_MAX
-from memoradb.core.temporal_parse import parse_datetime
-from memoradb.core.temporal_parts import look_up_part
+from memoradb.core.temporal.arrays import DAYS_MAX, SECONDS_MAX
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS, SECOND_NS
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.temporal.duration_columns import DurationColumn
+from memoradb.core.temporal.parse import parse_datetime
+from memoradb.core.temporal.parts import look_up_part
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from memoradb.fuzz import thresholds
 from memoradb.memql.functions.registry import lookup
@@ -48,7 +48,7 @@ seeded = campaigns.seeds(quick=4, long=4, soak=300)
 
 @pytest.fixture(autouse=True, scope="module")
 def _zones_on_few_rows():
-    with thresholds.tiny(thresholds.under("core.temporal_arrays")):
+    with thresholds.tiny(thresholds.under("core.temporal.arrays")):
         yield
 
 

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     Column,
     ListColumn,
     PathColumn,

@@ -7,7 +7,7 @@ import pytest
 
 import memoradb
 from memoradb.core import semantics
-from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.values import NodeRef
 from memoradb.memql.kernels.membership import in_constant, in_shared
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.columns import ConstantColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, lift
 from memoradb.memql.kernels.numeric import KERNELS
 from tests.memql.work import calls
 

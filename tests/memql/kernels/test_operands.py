@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ListColumn, RepeatedColumn, concat, lift, take_or_null
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, RepeatedColumn, concat, lift, take_or_null
 from memoradb.core.errors import MemQLError
 from memoradb.core.rng import SeededRandom
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.memql.kernels.numeric import random_floats
 from memoradb.memql.kernels.operands import typed
 from memoradb.memql.session import Options

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.memql.kernels import compare, lists, per_string, strings
 from memoradb.memql.kernels.membership import Members

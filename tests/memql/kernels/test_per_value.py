@@ -7,12 +7,19 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.columns import CodedLists, ConstantColumn, ListColumn, RaggedColumn, RepeatedColumn, StringColumn
-from memoradb.core.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
+    CodedLists,
+    ConstantColumn,
+    ListColumn,
+    RaggedColumn,
+    RepeatedColumn,
+    StringColumn,
+)
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
 from memoradb.core.errors import MemoraDBError, QueryMemoryExceeded
 from memoradb.core.rng import SeededRandom
-from memoradb.core.temporal import Date, Duration
+from memoradb.core.temporal.datetimes import Date, Duration
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.functions.registry import OPERAND_FOR, FunctionRegistry

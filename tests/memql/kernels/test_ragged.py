@@ -7,10 +7,18 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.columns import CodedLists, ConstantColumn, ListColumn, RaggedColumn, StringColumn, concat, lift
-from memoradb.core.derived_dictionary import DerivedDictionary
-from memoradb.core.list_columns import typed_lists
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
+    CodedLists,
+    ConstantColumn,
+    ListColumn,
+    RaggedColumn,
+    StringColumn,
+    concat,
+    lift,
+)
+from memoradb.core.columnar.derived_dictionary import DerivedDictionary
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.rng import SeededRandom
 from memoradb.core.semantics import equivalence_key
 from memoradb.memql.exec.runtime.context import Context

@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.columns import lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DivisionByZero, TypeMismatch
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels.compile import compile_count, compile_expression, compile_predicate

@@ -6,7 +6,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import PathColumn, RaggedColumn, lift
+from memoradb.core.columnar.columns import PathColumn, RaggedColumn, lift
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import NodeRef
 from memoradb.memql.kernels.group_numbers import GroupNumbers

@@ -5,12 +5,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, TypedColumn, concat, lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, TypedColumn, concat, lift
 from memoradb.core.errors import ArithmeticOverflow
 from memoradb.core.semantics import equivalence_key, order_key
-from memoradb.core.temporal import Date, LocalTime, at_instant
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.datetimes import Date, LocalTime, at_instant
 from memoradb.core.values import Value
 from memoradb.memql.aggregates.extremes import Extreme
 from memoradb.memql.functions.registry import lookup

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from memoradb.core import vectors
-from memoradb.core.columns import ConstantColumn, ListColumn, packed
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, packed
 from memoradb.core.errors import MemQLError
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars import vectors
+from memoradb.core.scalars.vectors import Vector
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import vector_matrices
 from memoradb.memql.kernels import vectors as kernels

@@ -6,9 +6,9 @@ import random
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.semantics import equivalence_key
-from memoradb.core.temporal import at_instant
+from memoradb.core.temporal.datetimes import at_instant
 from memoradb.memql.kernels import wide_keys
 from memoradb.memql.kernels.group_numbers import GroupNumbers
 

@@ -3,7 +3,7 @@
 import random
 
 import memoradb
-from memoradb.core.coercion import to_float, to_integer
+from memoradb.core.scalars.coercion import to_float, to_integer
 from tests.memql.lower.judge import duck, exported
 
 PIECES_OF_NUMBERS = (

@@ -5,8 +5,8 @@ from importlib.resources import files
 import pytest
 
 import memoradb
-from memoradb.core.calendar import DAY_SECONDS, days_from_civil
 from memoradb.core.errors import ArithmeticOverflow
+from memoradb.core.temporal.calendar import DAY_SECONDS, days_from_civil
 from memoradb.memql.lower.statement import lower
 from memoradb.memql.lower.zones import transitions
 from tests import campaigns

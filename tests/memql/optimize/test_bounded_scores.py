@@ -8,7 +8,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MemQLError
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 from memoradb.fuzz import thresholds
 from memoradb.memql.aggregates import extremes
 from memoradb.memql.kernels import compile as compiler
@@ -109,7 +109,7 @@ def compare_with_full_sort(seed):
     chance, values = random.Random(seed), hard_values(np.random.default_rng(seed))
     tiny = ["memql.kernels.score_bounds.NUMBERS_MIN"]
     if seed % 2:
-        tiny += thresholds.under("memql.kernels.vector_matrices", "core.columns", "core.limits.SORT_RUN_ROWS")
+        tiny += thresholds.under("memql.kernels.vector_matrices", "core.columnar.columns", "core.limits.SORT_RUN_ROWS")
     with thresholds.tiny(tiny), filled(values) as db:
         for statement in STATEMENTS:
             score = chance.choice(SCORES)

@@ -165,7 +165,7 @@ def test_changes_without_an_end_run_to_the_newest(db: Database) -> None:
 
 
 def test_a_long_history_can_be_stopped(db: Database) -> None:
-    from memoradb.core.cancellation import Cancellation
+    from memoradb.core.concurrency.cancellation import Cancellation
     from memoradb.memql.session import Options
 
     cancelled = Cancellation(ManualClock())

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core import limits
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import ArgumentError, Cancelled, LimitError, QueryMemoryExceeded, TypeMismatch
 from memoradb.core.values import Path
 from memoradb.memql.procedures import paths

@@ -8,10 +8,10 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
-from memoradb.core.vectors import Vector
 from memoradb.memql.functions.registry import DIRECTION, all_functions
 from memoradb.memql.optimize import planner
 from memoradb.memql.session import Options

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given
 
 from memoradb.core.counters import Counters
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.scalars.spatial import Point
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult, Summary
 from memoradb.server.formats.http_values import MSGPACK, json_bytes, json_rows, json_run, json_value
 from tests.campaigns import seeds

@@ -11,11 +11,11 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command, missed
-from memoradb.core.cancellation import CURRENT, Cancellation
-from memoradb.core.capture_scope import Scope
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import Cancelled
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.exchange.transcripts import read_turns
 from memoradb.server.core import core_of
 from memoradb.server.hook import PRINCIPAL, capture_queue, environment, open_turns
@@ -136,7 +136,7 @@ OTHER_ENVIRONMENTS = {
 OBSTACLES = {
     "large": ("memoradb.server.hook.capture_queue.UNREAD_BYTES_MAX", 100),
     "unreadable": ("memoradb.exchange.capturing.open", refuse),
-    "full disk": ("memoradb.core.hook_folder.HookFolder.write", lambda *_, **__: False),
+    "full disk": ("memoradb.core.host.hook_folder.HookFolder.write", lambda *_, **__: False),
 }
 OTHER_EVENTS = {
     "first read": {"session_id": "new"},

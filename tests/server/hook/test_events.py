@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.core.capture_scope import Scope
+from memoradb.core.host.capture_scope import Scope
 from memoradb.server.hook.events import parse
 
 PROMPT = parse(b'{"hook_event_name": "UserPromptSubmit", "session_id": "s", "prompt": "Who likes tea?"}')

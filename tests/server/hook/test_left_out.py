@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.core.capture_scope import Scope
+from memoradb.core.host.capture_scope import Scope
 from memoradb.server.hook.events import parse
 from memoradb.server.hook.left_out import left_out_line
 

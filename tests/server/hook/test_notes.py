@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from memoradb.core.capture_scope import Scope
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.core.spaces import Spaces
 from memoradb.server.hook.events import parse
 from memoradb.server.hook.notes import close_turn, drop_excluded, name_of, open_turn

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.server.hook import open_turns
 from memoradb.server.hook.open_turns import OpenTurn, client_process, drop_turn, end_broken_turns, read_turn
 

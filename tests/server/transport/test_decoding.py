@@ -7,11 +7,11 @@ import random
 import msgspec
 import pytest
 
-from memoradb.core import garbage
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import QueryMemoryExceeded, RemoteProtocolError
 from memoradb.core.origin import Origin
-from memoradb.core.temporal import Date
+from memoradb.core.ram import garbage
+from memoradb.core.temporal.datetimes import Date
 from memoradb.server.formats.messages import Run, decode_value, from_frame, from_large_frame, to_frame, to_wire
 from memoradb.server.mcp import large
 from memoradb.server.transport import decoding

@@ -9,12 +9,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from memoradb.core.columns import Column, ListColumn, TypedColumn, lift
+from memoradb.core.columnar.columns import Column, ListColumn, TypedColumn, lift
+from memoradb.core.encoding.serde import decode as decode_value
+from memoradb.core.encoding.serde import encode as encode_value
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import Origin
-from memoradb.core.serde import decode as decode_value
-from memoradb.core.serde import encode as encode_value
 from memoradb.storage.changeset import (
     FORMAT,
     Changeset,
@@ -61,7 +61,7 @@ def test_a_changeset_is_decoded_as_it_was_encoded_and_equal_ones_give_equal_byte
 
 def test_a_large_write_is_logged_in_parts_and_encoded_without_a_second_copy(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.storage.changeset.codec.PUT_ROWS_MAX", 100)
-    monkeypatch.setattr("memoradb.core.serde_values.HUGE", 1 << 16)
+    monkeypatch.setattr("memoradb.core.encoding.serde_values.HUGE", 1 << 16)
     values = [row.to_bytes(2_000) for row in range(2_050)]
     changed = SetProperties(Element.NODE, "x", np.arange(1_050), ListColumn(values[:1_050]))
     unchanged = SetProperties(Element.NODE, "x", np.arange(1_050, 2_050), ListColumn(values[1_050:]), is_unchanged=True)

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import DiskFull
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.checkpointer import LARGE_STORE_NODES, SHORT_TAIL_COMMITS
@@ -41,7 +41,7 @@ def _make_small(patch: pytest.MonkeyPatch, rows: int, region: int) -> None:
     for module in ("disk.section", "properties.values", "graph.slots"):
         patch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", rows)
     patch.setattr("memoradb.storage.properties.stored.SMALL_VALUES_MAX", 2)
-    patch.setattr("memoradb.core.regions.REGION_BYTES", region)
+    patch.setattr("memoradb.core.ram.regions.REGION_BYTES", region)
     patch.setattr("memoradb.storage.properties.dictionary.PART", 8)
     patch.setattr("memoradb.storage.properties.dictionary.PACKED_MIN", 8)
 

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.codec import crc32c
+from memoradb.core.encoding.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 from memoradb.storage.checkpoint.container import ALIGNMENT, MAGIC, decode_section
 from memoradb.storage.disk.section import Section

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.codec import zstd
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
+from memoradb.core.encoding.codec import zstd
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.checkpoint import packed
 from memoradb.storage.checkpoint.container import decode_section

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ConfigurationError, HistoryUnavailable
 from memoradb.storage.checkpoint.retention import STORED, HistoryPoint, Retention, stored_form, stored_setting
 from memoradb.storage.disk.vfs_memory import MemoryVfs

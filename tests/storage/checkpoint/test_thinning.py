@@ -10,8 +10,8 @@ import memoradb
 from bench.small.aged_history import single_updates
 from memoradb.backup.folder import Folder
 from memoradb.backup.restore import restore
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
+from memoradb.core.temporal.calendar import DAY_NS
 from memoradb.storage.checkpoint import checkpointer, inventory, thinning
 from memoradb.storage.checkpoint.manifest import KEPT, manifest_numbers, readable_manifests
 from memoradb.storage.checkpoint.retention import Retention

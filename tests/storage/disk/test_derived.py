@@ -6,8 +6,8 @@ import pytest
 
 import memoradb
 from memoradb.backup.repository import Damaged, Repository
-from memoradb.core.columns import lift
-from memoradb.core.keys import KeySource
+from memoradb.core.columnar.columns import lift
+from memoradb.core.encoding.keys import KeySource
 from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.disk.derived import search_index_of
 from memoradb.storage.disk.vfs import RealVfs

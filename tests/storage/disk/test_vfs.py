@@ -13,8 +13,8 @@ from types import SimpleNamespace
 import pytest
 
 import memoradb
-from memoradb.core import mappings
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
+from memoradb.core.ram import mappings
 from memoradb.storage.disk import vfs as module
 from memoradb.storage.disk.vfs import RealVfs, _mapped_over, _seek_and_write, translate, unless_in_use
 

@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.graph.adjacency import FEW_EDGES, FEW_SOURCES, Adjacency, AdjacencyState, fresh_section, list_hops
 from memoradb.storage.graph.csr import Csr

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.array_sets import is_in
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.graph.bitmaps import contained
 from tests.storage.work import calls_to
 

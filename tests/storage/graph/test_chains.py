@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.array_sets import is_in
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.graph.chains import Chains
 from tests.storage.work import calls_to
 

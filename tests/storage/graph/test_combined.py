@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.builds import build_shared
+from memoradb.core.concurrency.builds import build_shared
 from tests.storage.graphs import a_graph, link, star, unlink
 from tests.storage.work import calls_to
 

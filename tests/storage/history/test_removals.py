@@ -12,8 +12,8 @@ from typing import get_args
 
 import pytest
 
-from memoradb.core import sections
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import HistoryUnavailable, WriteConflict
 from memoradb.database import open_here
 from memoradb.storage.background.failures import Task

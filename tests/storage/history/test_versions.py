@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from hypothesis import given, settings
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.semantics import equivalence_key
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.disk.vfs_memory import MemoryVfs

@@ -13,12 +13,12 @@ from typing import Any
 import numpy as np
 import pytest
 
-from memoradb.core.columns import Column, ConstantColumn, ListColumn, lift
+from memoradb.core.columnar.columns import Column, ConstantColumn, ListColumn, lift
 from memoradb.core.errors import UniqueViolation
+from memoradb.core.scalars.spatial import CARTESIAN, Point
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.spaces import SPACE, Spaces
-from memoradb.core.spatial import CARTESIAN, Point
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.fuzz.thresholds import tiny, under
 from memoradb.storage.disk.vfs_memory import MemoryVfs

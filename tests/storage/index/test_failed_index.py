@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import SchemaError
 from memoradb.storage.changeset import Changeset, NewNodes, encode
 from memoradb.storage.disk.vfs_memory import MemoryVfs

@@ -9,10 +9,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
-from memoradb.core.columns import ConstantColumn, ListColumn, lift
-from memoradb.core.pieces import paced_sorted
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.concurrency.pieces import paced_sorted
 from memoradb.core.semantics import equals
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index import range_index
@@ -62,7 +62,7 @@ def small(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def column(items: list[Value], dictionary: StringDictionary | None) -> Any:
     if dictionary is not None and all(v is None or type(v) is str for v in items):
-        from memoradb.core.columns import StringColumn
+        from memoradb.core.columnar.columns import StringColumn
 
         codes = [-1 if v is None else dictionary.intern(v) for v in items]  # type: ignore[arg-type]
         return StringColumn(np.array(codes, np.int32), dictionary)

@@ -5,7 +5,7 @@ from contextlib import nullcontext
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import EntityNotFound, WriteConflict
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.overlay import Overlay

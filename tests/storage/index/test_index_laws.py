@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import ConstraintError, EntityNotFound
-from memoradb.core.spatial import CARTESIAN, WGS_84, Point
+from memoradb.core.scalars.spatial import CARTESIAN, WGS_84, Point
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

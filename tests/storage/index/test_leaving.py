@@ -5,8 +5,8 @@ from collections.abc import Callable
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
-from memoradb.core.spatial import CARTESIAN, Point
+from memoradb.core.columnar.columns import ListColumn, lift
+from memoradb.core.scalars.spatial import CARTESIAN, Point
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index.condition import InBox, Keys, TextMatch
 from memoradb.storage.index.removals import Removals

@@ -6,8 +6,8 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ListColumn
-from memoradb.core.spatial import CARTESIAN_3D, WGS_84, WGS_84_3D, Point
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.scalars.spatial import CARTESIAN_3D, WGS_84, WGS_84_3D, Point
 from memoradb.storage.index.condition import InBox, Near
 from memoradb.storage.index.point_index import PointIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind

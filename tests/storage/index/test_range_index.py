@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
+from memoradb.core.scalars.spatial import Point
 from memoradb.core.semantics import equals, equivalence_key
-from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import between

@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import WriteConflict
 from memoradb.core.semantics import equals
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.storage.index import composite_index
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.store.snapshot import Snapshot

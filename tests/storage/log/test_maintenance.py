@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import CorruptionError, ReadOnlyDatabase
 from memoradb.storage.background.supervisor import Supervisor
 from memoradb.storage.disk.vfs import RealVfs

@@ -4,7 +4,7 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.payloads import REPLACES, contents
+from memoradb.core.encoding.payloads import REPLACES, contents
 from memoradb.storage.log.record import (
     HEADER_BYTES,
     Record,

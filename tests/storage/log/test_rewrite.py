@@ -2,8 +2,8 @@
 
 import pytest
 
+from memoradb.core.encoding.payloads import contents
 from memoradb.core.errors import CorruptionError
-from memoradb.core.payloads import contents
 from memoradb.storage.log.reader import LogReader
 from tests.storage.log.log_disk import FIRST, UUID, a_disk, a_writer, read, same, write
 from tests.traces import traces

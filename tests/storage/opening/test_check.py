@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import ForeignDirectory
-from memoradb.core.temporal import Date, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS
+from memoradb.core.temporal.datetimes import Date, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.manifest import manifest_name, manifest_numbers
 from memoradb.storage.disk.vfs_memory import MemoryVfs

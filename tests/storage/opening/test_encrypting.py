@@ -15,9 +15,9 @@ import pytest
 
 import memoradb
 from memoradb.cluster.local import LocalCluster
+from memoradb.core.encoding.keys import KeySource
+from memoradb.core.encoding.payloads import contents
 from memoradb.core.errors import ConfigurationError, CorruptionError, MemoryLimitExceeded, MissingExtra, StorageError
-from memoradb.core.keys import KeySource
-from memoradb.core.payloads import contents
 from memoradb.database import open_here
 from memoradb.memory.activity.question_log import Asked, QuestionLog
 from memoradb.server.app import running

@@ -17,7 +17,7 @@ from memoradb.consensus.raft.log import RaftLog
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.consensus.raft.messages import Entry, EntryKind
 from memoradb.consensus.raft.ready import HardState
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ConfigurationError, CorruptionError
 from memoradb.storage.changeset import Changeset, NewNodes, encode
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, ForeignDirectory
 from memoradb.storage.checkpoint.manifest import manifest_numbers, read_manifest, write_manifest
 from memoradb.storage.disk.vfs import RealVfs

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.opening.text_digests import text_digests

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import DeleteConnectedNode, EntityNotFound, SchemaError, TypeMismatch, UniqueViolation
 from memoradb.core.values import NodeRef
 from memoradb.storage.changeset import encode

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
-from memoradb.core.columns import ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
-from memoradb.core.duration import Duration
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.columns import ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.temporal.calendar import DAY_MAX, DAY_MIN, DAY_NS
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section

@@ -3,9 +3,9 @@
 import pytest
 
 import memoradb
-from memoradb.core.columns import CodedLists, ListColumn, RaggedColumn
+from memoradb.core.columnar.columns import CodedLists, ListColumn, RaggedColumn
+from memoradb.core.columnar.list_columns import ITEMS_MAX
 from memoradb.core.errors import MemoryLimitExceeded
-from memoradb.core.list_columns import ITEMS_MAX
 from memoradb.storage.format_policy import FixedFormat
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.integrity import inconsistencies
@@ -31,7 +31,7 @@ def chunks(monkeypatch):
     """Use several chunks, which are mapped."""
     for module in ("disk.section", "properties.values", "properties.items"):
         monkeypatch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", 4_096)
-    monkeypatch.setattr("memoradb.core.regions.REGION_BYTES", 1)
+    monkeypatch.setattr("memoradb.core.ram.regions.REGION_BYTES", 1)
 
 
 def fill(db, lists=TAGS, rows=ROWS):

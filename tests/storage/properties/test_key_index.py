@@ -6,8 +6,8 @@ from unittest import mock
 import numpy as np
 import pytest
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columnar.columns import ConstantColumn
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.key_index import DIRECT_KEYS, LEVELS, KeyIndex
 from tests.storage.work import calls_to

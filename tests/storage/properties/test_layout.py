@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn, lift
-from memoradb.core.temporal import Date, at_instant
+from memoradb.core.columnar.columns import ListColumn, lift
+from memoradb.core.temporal.datetimes import Date, at_instant
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.layout import Layout
 from memoradb.storage.properties.row_map import RowMap

@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import Column, StringColumn, TypedColumn, lift
-from memoradb.core.temporal import Date, at_instant
-from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.columnar.columns import Column, StringColumn, TypedColumn, lift
+from memoradb.core.temporal.columns import TemporalColumn
+from memoradb.core.temporal.datetimes import Date, at_instant
 from memoradb.core.values import Value
 from memoradb.storage.properties.blocks import BLOCK_ROWS_MIN, Block
 from memoradb.storage.properties.column import PropertyColumn

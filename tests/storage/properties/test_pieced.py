@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.values import Value
 from memoradb.storage.disk.section import Section
 from memoradb.storage.disk.vfs_memory import MemoryVfs

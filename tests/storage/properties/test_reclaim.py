@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import StorageError
 from memoradb.fuzz.thresholds import tiny, under
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs

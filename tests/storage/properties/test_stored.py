@@ -3,7 +3,7 @@
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.overwrites import Overwrites
 from memoradb.storage.properties.stored import ColumnPin, load_column

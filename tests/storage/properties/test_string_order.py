@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core import encoded_order
+from memoradb.core.columnar import encoded_order
 from memoradb.storage.properties import string_order
 from memoradb.storage.properties.dictionary import StringDictionary
 from memoradb.storage.properties.string_order import inverse

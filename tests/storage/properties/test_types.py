@@ -5,7 +5,7 @@ import random
 import pytest
 
 import memoradb
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.storage.view import Element, HasTypes
 from tests import campaigns
 

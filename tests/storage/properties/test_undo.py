@@ -4,7 +4,7 @@ import gc
 
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import SnapshotTooOld
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.properties.column import PropertyColumn

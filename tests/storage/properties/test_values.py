@@ -6,10 +6,10 @@ from math import inf, nan
 import numpy as np
 import pytest
 
-from memoradb.core.arrays import all_true
-from memoradb.core.columns import ConstantColumn, ListColumn, TypedColumn, lift, packed
-from memoradb.core.growth import grown
-from memoradb.core.temporal import Date
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, TypedColumn, lift, packed
+from memoradb.core.numeric.arrays import all_true
+from memoradb.core.numeric.growth import grown
+from memoradb.core.temporal.datetimes import Date
 from memoradb.storage.disk.section import place
 from memoradb.storage.properties.forms import Form, started
 from memoradb.storage.properties.overwrites import replaced
@@ -55,7 +55,7 @@ def chunks(monkeypatch):
 @pytest.fixture
 def regions(chunks, monkeypatch):
     """Let files be mapped over arrays of any size."""
-    monkeypatch.setattr("memoradb.core.regions.REGION_BYTES", 1)
+    monkeypatch.setattr("memoradb.core.ram.regions.REGION_BYTES", 1)
 
 
 # --- reading

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core import vector_columns
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar import vector_columns
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.encoding.packed_vectors import Layout
 from memoradb.core.errors import MemoryLimitExceeded
-from memoradb.core.packed_vectors import Layout
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 from memoradb.storage.disk.section import Section
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties import vector_heap

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.storage.view import Element
 from tests.storage.workload import commit
 

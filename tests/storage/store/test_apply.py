@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import WriteConflict
 from memoradb.core.semantics import equals
 from memoradb.core.values import Value

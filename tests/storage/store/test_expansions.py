@@ -6,9 +6,9 @@ from math import inf
 import numpy as np
 import pytest
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import all_true
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columnar.columns import ConstantColumn
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import all_true
 from memoradb.core.spaces import Spaces
 from memoradb.storage.graph.adjacency import FEW_SOURCES, AdjacencyState, list_hops
 from memoradb.storage.graph.bitmaps import mask_of

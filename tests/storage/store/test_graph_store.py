@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import SnapshotTooOld
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs

@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core import sections
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import DeadlineExceeded, SchemaError
-from memoradb.core.hnsw import Usearch
+from memoradb.core.numeric.hnsw import Usearch
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.condition import Keys, TextMatch

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.columns import ListColumn, TypedColumn
+from memoradb.core.columnar.columns import ListColumn, TypedColumn
 from memoradb.memql.options import Options
 from memoradb.storage import engine
 from memoradb.storage.overlay import Overlay

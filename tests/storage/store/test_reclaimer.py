@@ -12,8 +12,8 @@ import pytest
 import memoradb
 from bench.turnover import run as bench
 from bench.turnover.workloads import KINDS, WORKLOADS, create, text
-from memoradb.core.cancellation import while_waiting
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import while_waiting
 from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.fuzz import thresholds
 from memoradb.storage.checkpoint.manifest import FORMAT, newest_manifests, read_manifest

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import CorruptionError
-from memoradb.core.temporal import Date
+from memoradb.core.temporal.datetimes import Date
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset, NewNodes, compact, decode, encode
 from memoradb.storage.changeset.batch import Batch, can_merge

@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.columns import StringColumn, lift
+from memoradb.core.columnar.columns import StringColumn, lift
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.distributions import distinct_of_sample, places_of, summary_of, summary_of_degrees
 from memoradb.storage.properties.dictionary import StringDictionary
@@ -182,7 +182,7 @@ def test_many_distinct_values_are_known_to_a_few_hundredths(seed: int, kind: str
     if kind == "strings":
         items = [f"{n:05}" for n in numbers.tolist()]
     if kind == "dates":
-        from memoradb.core.temporal import Date
+        from memoradb.core.temporal.datetimes import Date
 
         items = [Date(n) for n in numbers.tolist()]
     column = lift(list(items))

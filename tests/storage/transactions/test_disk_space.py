@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.errors import DiskFull
 from memoradb.core.limits import DISK_RESERVE_BYTES
 from memoradb.storage.changeset import Changeset, NewNodes, SetLabels, SetProperties

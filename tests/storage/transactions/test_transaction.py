@@ -9,7 +9,7 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ConfigurationError, DeadlineExceeded, SnapshotTooOld, TransactionClosed, WriteConflict
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine

@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.hnsw import LIBRARIES
+from memoradb.core.numeric.hnsw import LIBRARIES
 
 
 @pytest.fixture(params=LIBRARIES)

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section

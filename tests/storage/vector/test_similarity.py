@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.storage.vector.segment import kth
 from memoradb.storage.vector.similarity import Similarity
 from tests.storage.graphs import a_graph

@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
-from memoradb.core.cancellation import CURRENT
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.concurrency.cancellation import CURRENT
 from memoradb.core.errors import ArgumentError
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.disk.section import Section
 from memoradb.storage.vector.table import VectorTable
 from tests.storage.internals import search_mode, segments_of

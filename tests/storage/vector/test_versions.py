@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.vector_columns import vector_column
+from memoradb.core.columnar.vector_columns import vector_column
 from memoradb.storage.view import Element
 from tests.cluster.replicas import Replicas
 from tests.storage.internals import search_mode

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from pyroaring import BitMap
 
-from memoradb.core.columns import ListColumn
-from memoradb.core.hnsw import Usearch
+from memoradb.core.columnar.columns import ListColumn
+from memoradb.core.numeric.hnsw import Usearch
 from memoradb.storage.vector.table import VectorTable
 from tests import campaigns
 from tests.storage.internals import search_mode, segments_of

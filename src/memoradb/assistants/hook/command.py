@@ -5,9 +5,9 @@ import os
 import sys
 import time
 
-from memoradb.core.hook_folder import CLOSED, LATE, UNSTARTED, HookFolder
-from memoradb.core.model_marks import VARIABLE
-from memoradb.core.own_store import remote_store
+from memoradb.core.host.hook_folder import CLOSED, LATE, UNSTARTED, HookFolder
+from memoradb.core.host.model_marks import VARIABLE
+from memoradb.core.host.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.server.hook import (
     DELIVERY_MS,

@@ -13,7 +13,7 @@ import msgspec
 import memoradb
 from memoradb.clients.declaration import Kept
 from memoradb.core.atomic_write import AtomicWrite
-from memoradb.core.capture_scope import Scope
+from memoradb.core.host.capture_scope import Scope
 from memoradb.exchange.report import Report
 from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
 from memoradb.server.client.assistant import Remote

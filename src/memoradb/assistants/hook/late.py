@@ -9,7 +9,7 @@ import zlib
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.hook_folder import CLOSED, HookFolder
+from memoradb.core.host.hook_folder import CLOSED, HookFolder
 from memoradb.core.version import __version__, peer_problem
 from memoradb.server.hook import NOTHING_SAID, SAID
 from memoradb.sharing.knock import is_stopped

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, HookFolder
+from memoradb.core.host.hook_folder import BEGUN, CAPTURED_AT, HookFolder
 from memoradb.server.hook.capture import capture, sent_at
 from memoradb.server.hook.events import Event, parse
 from memoradb.server.hook.notes import as_text, close_turn, name_of, read_note

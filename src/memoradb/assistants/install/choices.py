@@ -19,10 +19,10 @@ from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.files import shown
 from memoradb.clients.setup.launch import Launch
 from memoradb.core.atomic_write import AtomicWrite
-from memoradb.core.capture_scope import Scope, narrowest
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.own_store import own_store
-from memoradb.core.person import given_name, name_file
+from memoradb.core.host.capture_scope import Scope, narrowest
+from memoradb.core.host.own_store import own_store
+from memoradb.core.host.person import given_name, name_file
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import REMOTE
 from memoradb.sharing.store import VARIABLE

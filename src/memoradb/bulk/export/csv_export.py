@@ -10,9 +10,9 @@ from __future__ import annotations
 import os
 from typing import IO
 
-from memoradb.core.columns import Column, Kind, StringColumn, TypedColumn
+from memoradb.core.columnar.columns import Column, Kind, StringColumn, TypedColumn
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.errors import ArgumentError
-from memoradb.core.list_columns import typed_lists
 from memoradb.storage.view import Element
 
 from ..values.column_types import ARRAY_DELIMITER

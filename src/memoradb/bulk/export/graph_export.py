@@ -11,7 +11,7 @@ from typing import IO, Final
 import numpy as np
 
 from memoradb.core.atomic_write import AtomicWrite
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.storage.view import Element, GraphView

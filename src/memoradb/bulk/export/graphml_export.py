@@ -9,9 +9,9 @@ import re
 from typing import IO, Final
 from xml.sax.saxutils import escape, quoteattr
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.errors import ArgumentError
-from memoradb.core.list_columns import typed_lists
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 

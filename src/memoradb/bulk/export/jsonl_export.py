@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from memoradb.core.list_columns import typed_lists
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 

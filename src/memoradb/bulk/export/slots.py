@@ -6,8 +6,8 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import Kind, StringColumn
-from memoradb.core.list_columns import TypedLists
+from memoradb.core.columnar.columns import Kind, StringColumn
+from memoradb.core.columnar.list_columns import TypedLists
 
 Slot: TypeAlias = tuple[str, str, bool]
 """An exported column: (property key, type, is list)."""

@@ -12,13 +12,13 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import Column, StringColumn, TypedColumn
-from memoradb.core.list_columns import TypedLists, typed_lists
-from memoradb.core.temporal import Date, LocalDateTime, LocalTime
+from memoradb.core.columnar.columns import Column, StringColumn, TypedColumn
+from memoradb.core.columnar.list_columns import TypedLists, typed_lists
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.scalars.vectors import Vector
+from memoradb.core.temporal.calendar import DAY_NS
+from memoradb.core.temporal.datetimes import Date, LocalDateTime, LocalTime
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
-from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element
 
 from ..values.frames import require_pyarrow

@@ -16,7 +16,7 @@ from typing import IO, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
-from memoradb.core.text_files import decode_leniently
+from memoradb.core.text.text_files import decode_leniently
 
 from ..hints import Use
 from .archives import open_archive, split_archive

@@ -6,7 +6,7 @@ import codecs
 from collections.abc import Callable
 from typing import Final
 
-from memoradb.core.text_files import Decoder
+from memoradb.core.text.text_files import Decoder
 
 from ..hints import Use, no_effect
 from .blocks import read_chunks

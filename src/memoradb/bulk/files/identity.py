@@ -8,9 +8,9 @@ from typing import Any, Final
 
 from fastcrc import crc64
 
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
+from memoradb.core.encoding.serde import encode
 from memoradb.core.errors import ArgumentError
-from memoradb.core.serde import encode
 
 from .blocks import READ_ERRORS, open_file, size_of
 from .urls import is_url, without_password

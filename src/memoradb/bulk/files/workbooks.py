@@ -21,7 +21,7 @@ from itertools import islice
 from typing import Any, Final
 from xml.etree import ElementTree
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.concurrency.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError
 
 ENDINGS: Final = (".xlsx", ".xlsm", ".xlsb", ".xls", ".ods")

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import ArgumentError, ConstraintError, EntityNotFound, MemoraDBError
 from memoradb.storage.view import Element
 

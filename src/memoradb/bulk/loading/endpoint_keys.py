@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 from memoradb.core.errors import ArgumentError
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value

@@ -8,13 +8,13 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core import sections
-from memoradb.core.arrays import distinct, slots_of
-from memoradb.core.columns import BoolArray, Column, IntArray, take_or_null
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, take_or_null
+from memoradb.core.concurrency import sections
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.numeric.arrays import distinct, slots_of
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.engine import Engine
 from memoradb.storage.history.edits import Edit, edits_since
 from memoradb.storage.source_notes import another_import

@@ -11,7 +11,7 @@ import math
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 from memoradb.core.errors import MemoryLimitExceeded
 from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import reservation_for

@@ -12,7 +12,7 @@ from typing import Final, Protocol
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.storage.history.edits import Edit

@@ -9,9 +9,9 @@ from functools import reduce
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columnar.columns import BoolArray, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.view import Element
 
 from ..hints import Use, counted_rows, no_effect

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.storage.view import Element
 
 from ..values.ids import IdMap, Keys, NestedKeys, combined

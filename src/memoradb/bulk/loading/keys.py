@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
+from memoradb.core.columnar.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
 from memoradb.core.semantics import equivalence_key
 

@@ -12,7 +12,7 @@ from functools import cached_property
 import msgspec
 from msgspec import Struct, field
 
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 from memoradb.core.limits import ORIGIN_TEXT_MAX
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value

@@ -11,7 +11,7 @@ from typing import NamedTuple, Protocol
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES

@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 from memoradb.storage.source_notes import OLD_FILE_NOTE, OLD_PATHS_NOTE, OLD_PROGRESS_NOTE
 
 from ..files.addresses import canonical, is_database

@@ -9,9 +9,9 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import is_run
-from memoradb.core.codec import zstd
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.encoding.codec import zstd
+from memoradb.core.numeric.arrays import is_run
 from memoradb.storage.view import Element
 
 from ..mapping.plan import ForeignKey

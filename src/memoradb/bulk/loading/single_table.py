@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, MemoraDBError, QueryWarning, TypeMismatch
 from memoradb.core.values import Value
 from memoradb.core.warning import warn_caller

@@ -9,9 +9,9 @@ from typing import Any, Final, cast
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value

@@ -10,10 +10,10 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, ListColumn
+from memoradb.core.columnar.columns import Column, ListColumn
+from memoradb.core.columnar.text_column import TextColumn
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import check_storable
-from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 
 from ..mapping.rows import NodeRows, RelationshipRows, without

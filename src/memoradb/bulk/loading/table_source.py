@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import ConfigurationError, QueryWarning, TypeMismatch
 from memoradb.core.warning import warn_caller
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import EntityNotFound, MemoraDBError, TypeMismatch, UniqueViolation
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import check_storable, equivalence_key

@@ -8,7 +8,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.values import Value
 from memoradb.memql.exec.scans.index_contents import left_out_sentence, restricts_values, unsuitable
 from memoradb.storage.view import Element, IndexDefinition

@@ -8,8 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
 from memoradb.core.errors import ConfigurationError, MemoraDBError, WriteConflict
+from memoradb.core.numeric.array_sets import is_in
 from memoradb.storage.view import Element
 
 from ..hints import Use

@@ -8,10 +8,10 @@ from functools import partial
 from itertools import chain, islice
 from typing import Final, TypeAlias
 
-from memoradb.core.columns import Column, ListColumn, StringColumn, lift
-from memoradb.core.text_column import TextColumn
+from memoradb.core.columnar.columns import Column, ListColumn, StringColumn, lift
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.scalars.vectors import Vector, as_floats
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector, as_floats
 
 from ..hints import Use, counted_rows, no_effect
 from ..readers.table import PREVIEW_ROWS

@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
+from memoradb.core.numeric.arrays import distinct
 
 from ..hints import Use, Word
 from ..readers.arrow import tables

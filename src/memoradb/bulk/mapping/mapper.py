@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, lift
+from memoradb.core.columnar.columns import Column, lift
 
 from ..readers.table import Batch, Scan
 from ..values.bad_row import BadRow

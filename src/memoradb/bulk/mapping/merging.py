@@ -11,9 +11,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in, union_of
-from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, lift
+from memoradb.core.columnar.columns import BoolArray, Column, IntArray, ListColumn, lift
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.array_sets import is_in, union_of
 from memoradb.core.values import Value
 
 from ..values.ids import IdMap, Keys, id_text, shown

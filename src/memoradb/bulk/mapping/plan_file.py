@@ -14,8 +14,8 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError
-from memoradb.core.printable import printable
-from memoradb.core.text_files import decode
+from memoradb.core.text.printable import printable
+from memoradb.core.text.text_files import decode
 
 from ..files.addresses import address_of, shown
 from ..files.blocks import size_of

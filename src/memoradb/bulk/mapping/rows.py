@@ -8,8 +8,8 @@ from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
+from memoradb.core.columnar.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
+from memoradb.core.numeric.array_sets import difference_of
 
 from ..values.bad_row import BadRow, Describe, described
 from ..values.choices import Choice

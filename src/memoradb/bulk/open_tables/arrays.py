@@ -8,12 +8,12 @@ from typing import Any, Final
 import numpy as np
 import pyarrow as pa
 
-from memoradb.core import columns
-from memoradb.core.list_columns import typed_lists
-from memoradb.core.serde import encode
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.columnar import columns
+from memoradb.core.columnar.list_columns import typed_lists
+from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.encoding.serde import encode
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn
 from memoradb.memql.lower.schema import DAYS, ENCODED, EXACT_MAX, LISTED, PARTS, column_type, split_time
 
 from ..export.table_export import vector_cells

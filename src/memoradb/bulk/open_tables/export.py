@@ -19,10 +19,10 @@ from pyarrow import parquet
 
 from memoradb.backup.repository import Overtaken
 from memoradb.backup.target import Target
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.spaces import Spaces
 from memoradb.memql.lower.schema import Column, File, NodeTable, RelationshipTable, Schema, VectorIndex
 from memoradb.storage.store.snapshot import Snapshot

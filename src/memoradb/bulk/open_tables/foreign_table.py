@@ -10,7 +10,7 @@ from typing import Any, Final
 import pyarrow as pa
 from msgspec.structs import replace
 
-from memoradb.core.codec import digest
+from memoradb.core.encoding.codec import digest
 from memoradb.core.errors import ArgumentError
 from memoradb.memql.lower.schema import Column, File, Id
 

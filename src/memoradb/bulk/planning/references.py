@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 from memoradb.core.values import Value
 
 from ..mapping.header import Role

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 
 class Numbered(NamedTuple):

@@ -10,11 +10,11 @@ from pathlib import PurePath
 from typing import Any, Final
 from unicodedata import normalize
 
-from memoradb.core.codec import digest
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
+from memoradb.core.encoding.codec import digest
 from memoradb.core.errors import MemoraDBError, MissingExtra
 from memoradb.core.extras import extra_hint
-from memoradb.core.text_files import Decoder
+from memoradb.core.text.text_files import Decoder
 from memoradb.documents import pages
 from memoradb.documents.passages import Passage, Split, split_markdown, split_page, split_pdf
 

@@ -20,9 +20,9 @@ from typing import Any, ClassVar, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.array_sets import difference_of
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.array_sets import difference_of
 
 from ..values.bad_row import BadRow, Describe, described
 from ..values.choices import Choice

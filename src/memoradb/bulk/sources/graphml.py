@@ -26,7 +26,7 @@ from typing import Any, Final
 from xml.parsers import expat
 
 from memoradb.core import limits
-from memoradb.core.columns import lift
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ArgumentError, LimitError, MemoraDBError
 from memoradb.core.values import Value
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
-from memoradb.core.text_files import decode
+from memoradb.core.text.text_files import decode
 
 from ..files.blocks import open_file
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 
 _REASON_MAX: Final = 500
 """Maximum characters of a reported reason."""

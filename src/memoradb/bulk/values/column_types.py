@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from memoradb.core.columns import Column, lift
+from memoradb.core.columnar.columns import Column, lift
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 

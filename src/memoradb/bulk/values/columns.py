@@ -7,18 +7,18 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import (
+from memoradb.core.columnar.columns import (
     Column,
     IntArray,
     Kind,
     TypedColumn,
     lift,
 )
+from memoradb.core.columnar.vector_columns import float_lists
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.limits import PROPERTY_KEY_MAX
 from memoradb.core.semantics import is_property_key
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import float_lists
 from memoradb.memql.parameters import normalise
 
 Columns = Mapping[str, Column]

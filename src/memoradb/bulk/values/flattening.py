@@ -11,7 +11,7 @@ from itertools import islice, repeat
 from types import NoneType
 from typing import Any
 
-from memoradb.core.columns import Column, ListColumn, lift
+from memoradb.core.columnar.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.semantics import check_storable
 from memoradb.storage.arrow import column_of

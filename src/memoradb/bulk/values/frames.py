@@ -8,7 +8,7 @@ from decimal import Decimal
 from types import NoneType
 from typing import Any
 
-from memoradb.core.columns import Column, lift
+from memoradb.core.columnar.columns import Column, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.extras import import_extra
 from memoradb.storage.arrow import column_of

@@ -19,10 +19,19 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn, lift, ragged_positions
+from memoradb.core.columnar.columns import (
+    BoolArray,
+    Column,
+    FloatArray,
+    IntArray,
+    Kind,
+    TypedColumn,
+    lift,
+    ragged_positions,
+)
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.scalars.vectors import Vector
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.core.vectors import Vector
 from memoradb.storage.arrow import column_of, decoded
 
 from .text_values import text_of

@@ -24,11 +24,12 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Final, TypeAlias
 
-from memoradb.core.duration import parse_duration
 from memoradb.core.errors import ArgumentError, MemoraDBError
-from memoradb.core.spatial import CRS_NAMES, Point, point_from_map
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Zone
-from memoradb.core.temporal_parse import (
+from memoradb.core.scalars.spatial import CRS_NAMES, Point, point_from_map
+from memoradb.core.scalars.vectors import Vector, parse_elements
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, Zone
+from memoradb.core.temporal.duration import parse_duration
+from memoradb.core.temporal.parse import (
     parse_date,
     parse_datetime,
     parse_local_datetime,
@@ -37,7 +38,6 @@ from memoradb.core.temporal_parse import (
     parse_zone,
 )
 from memoradb.core.values import Value
-from memoradb.core.vectors import Vector, parse_elements
 
 from .typed_json import dumps, from_json, loads, to_json
 

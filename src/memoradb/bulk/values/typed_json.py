@@ -19,12 +19,13 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.core.duration import parse_duration
+from memoradb.core.encoding.serde import decode, encode
 from memoradb.core.errors import ArgumentError, CorruptionError, MemoraDBError
-from memoradb.core.serde import decode, encode
-from memoradb.core.spatial import Point, point_from_map
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.temporal_parse import (
+from memoradb.core.scalars.spatial import Point, point_from_map
+from memoradb.core.scalars.vectors import Vector, as_floats
+from memoradb.core.temporal.datetimes import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal.duration import parse_duration
+from memoradb.core.temporal.parse import (
     parse_date,
     parse_datetime,
     parse_local_datetime,
@@ -32,7 +33,6 @@ from memoradb.core.temporal_parse import (
     parse_time,
 )
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
-from memoradb.core.vectors import Vector, as_floats
 
 _AS_THEY_ARE: Final = frozenset((type(None), bool, int, str))
 _UNCHECKED: Final = frozenset((bool, float, str))

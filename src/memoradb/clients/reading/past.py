@@ -7,7 +7,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from memoradb.core.text_files import decode_leniently
+from memoradb.core.text.text_files import decode_leniently
 
 
 class PastSession(NamedTuple):

@@ -10,8 +10,8 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from memoradb.core.cancellation import check_cancelled
-from memoradb.core.text_files import decode_leniently, encoding_of
+from memoradb.core.concurrency.cancellation import check_cancelled
+from memoradb.core.text.text_files import decode_leniently, encoding_of
 
 TEXT_TYPES: Final = (None, "text", "input_text", "output_text")
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.atomic_write import AtomicWrite
-from memoradb.core.own_store import own_store
+from memoradb.core.host.own_store import own_store
 
 from . import NAME
 from .entries import Document, Entry, Hook

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple
 
-from memoradb.core.local_paths import identity_of
+from memoradb.core.host.local_paths import identity_of
 
 from . import NAME
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
-from memoradb.core.csv_records import Dialect, records
+from memoradb.core.text.csv_records import Dialect, records
 from memoradb.memory.transfer.declarations import Document
 
 from .chats import NOTICES, Message, sessions

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 from msgspec import Struct, ValidationError, convert, field
 
 from memoradb.core.errors import Cancelled
-from memoradb.core.text_files import check_encoding
+from memoradb.core.text.text_files import check_encoding
 from memoradb.documents.paragraphs import paragraphs
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key

@@ -22,7 +22,7 @@ from urllib.parse import quote, unquote
 
 import yaml
 
-from memoradb.core.text_files import Undecodable
+from memoradb.core.text.text_files import Undecodable
 from memoradb.documents.markup import FRONT_MATTER, NOTION_ID, REMOVED, without_markup
 from memoradb.documents.outlines import PATH_MAX, TEXT_MAX, Piece, numbered_parts, pieces, without_false_headings
 from memoradb.documents.paragraphs import numbered_paragraphs, paragraphs, with_line_feeds

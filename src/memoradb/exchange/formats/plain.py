@@ -14,8 +14,8 @@ from datetime import UTC, datetime
 from pathlib import PurePath
 from typing import Any, Final
 
-from memoradb.core.csv_records import Dialect, records
 from memoradb.core.errors import ArgumentError
+from memoradb.core.text.csv_records import Dialect, records
 from memoradb.memory.graph.metadata import members_of
 from memoradb.memory.inputs import Item
 from memoradb.memory.text.chat_messages import mark_of_calls, read_message

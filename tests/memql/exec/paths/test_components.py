@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.memql.exec.paths.components import CYCLES_MANY, within_components
 from memoradb.memql.exec.paths.hops import Hops
 from memoradb.storage.view import Direction

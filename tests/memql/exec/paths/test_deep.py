@@ -9,8 +9,8 @@ import pytest
 
 import memoradb
 from memoradb.core.caller import Caller
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, MemQLError, QueryMemoryExceeded
 from memoradb.core.spaces import DEFAULT_SPACE, Spaces
 from memoradb.fuzz import thresholds

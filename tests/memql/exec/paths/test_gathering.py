@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import RaggedColumn, node_column, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import RaggedColumn, node_column, relationship_column
 from memoradb.memql.exec.paths.gathering import coalesced
 from memoradb.memql.exec.paths.trails import CHUNK_HOPS
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, lift
+from memoradb.core.columnar.columns import ConstantColumn, lift
 from memoradb.core.values import RelationshipRef
 from memoradb.memql.exec.paths.hops import Hops, is_uniform, some_moves
 from memoradb.storage.view import Direction

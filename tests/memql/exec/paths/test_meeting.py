@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.memql.exec.paths.hops import Hops
 from memoradb.memql.exec.paths.meeting import Meeting
 from memoradb.memql.exec.paths.trails import LengthLimit, Trails

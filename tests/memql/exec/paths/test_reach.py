@@ -7,8 +7,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled
 from memoradb.core.values import NodeRef
 from memoradb.memql.exec.paths import components, groups, reach

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from memoradb.core.columns import ListColumn, lift
-from memoradb.core.duration import Duration
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
 from memoradb.core.semantics import equivalence_key, order_key
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef
 from memoradb.memql.aggregates.factory import aggregator
 from tests import campaigns

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core import footprint
+from memoradb.core.ram import footprint
 from memoradb.memql.exec.runtime import turns
 from memoradb.memql.exec.writes.merge import Merge
 

@@ -10,9 +10,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import Cancellation
-from memoradb.core.columns import ListColumn, RaggedColumn, lift, relationship_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import ListColumn, RaggedColumn, lift, relationship_column
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, QueryMemoryExceeded
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, RelationshipRef, Value

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.columns import ConstantColumn, StringColumn, lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import ConstantColumn, StringColumn, lift
 from memoradb.core.values import RelationshipRef
 from memoradb.memql.exec.rows.filter import Attempt
 from memoradb.memql.exec.rows.merge_rows import WINDOW_BATCHES, MergeRows, Merging

@@ -5,10 +5,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import lift
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DivisionByZero, MemQLSyntaxError, QueryMemoryExceeded, TypeMismatch
 from memoradb.core.values import INTEGER_MAX, NodeRef
 from memoradb.memql.exec.rows.aggregate import Aggregation

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.columns import ListColumn, lift
+from memoradb.core.columnar.columns import ListColumn, lift
 from memoradb.core.errors import MemQLError
 from memoradb.memql.exec.rows.hash_join import hash_column
 from memoradb.memql.exec.runtime.context import Context

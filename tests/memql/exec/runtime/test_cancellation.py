@@ -12,10 +12,10 @@ from collections.abc import Iterator
 import pytest
 
 import memoradb
-from memoradb.core import footprint
-from memoradb.core.cancellation import Cancellation, StepTimer
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation, StepTimer
 from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
+from memoradb.core.ram import footprint
 from memoradb.memql.kernels import compile as compiled
 from memoradb.memql.kernels import per_string
 from memoradb.memql.session import Options

@@ -5,7 +5,7 @@ import pytest
 from msgspec.structs import astuple
 
 import memoradb
-from memoradb.core.columns import ConstantColumn, ListColumn, PathColumn, lift, node_column
+from memoradb.core.columnar.columns import ConstantColumn, ListColumn, PathColumn, lift, node_column
 from memoradb.core.values import Node, NodeRef, PathRef, Relationship, RelationshipRef
 from memoradb.memql.exec.paths.expand import Expand
 from memoradb.memql.exec.rows.filter import Filter

@@ -3,8 +3,8 @@
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
 from memoradb.memql.exec.rows.unwind import Unwind
 from memoradb.memql.exec.scans.node_scan import ArgumentScan

@@ -13,10 +13,9 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.batch import Batch
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
-from memoradb.core.columns import (
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import (
     ConstantColumn,
     ListColumn,
     PathColumn,
@@ -25,11 +24,12 @@ from memoradb.core.columns import (
     lift,
     node_column,
 )
-from memoradb.core.duration import Duration
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, CorruptionError, DiskFull, MemQLError, QueryMemoryExceeded
-from memoradb.core.footprint import batch_bytes, value_bytes
+from memoradb.core.ram.footprint import batch_bytes, value_bytes
 from memoradb.core.semantics import equivalence_key, order_key
-from memoradb.core.temporal import Date, DateTime, LocalDateTime
+from memoradb.core.temporal.datetimes import Date, DateTime, LocalDateTime
+from memoradb.core.temporal.duration import Duration
 from memoradb.core.values import NodeRef, RelationshipRef
 from memoradb.memql.exec.rows.aggregate import Aggregation
 from memoradb.memql.exec.rows.distinct import Distinct

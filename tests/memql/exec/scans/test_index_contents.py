@@ -7,7 +7,7 @@ from math import inf, nan
 import pytest
 
 import memoradb
-from memoradb.core.vectors import Vector
+from memoradb.core.scalars.vectors import Vector
 from memoradb.memql.exec.scans import index_contents
 from memoradb.memql.exec.scans.index_contents import SEARCH_SAMPLE, unsuitable
 from memoradb.storage.samples import SAMPLE_MAX

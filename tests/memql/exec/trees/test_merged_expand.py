@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import lift, node_column
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import lift, node_column
+from memoradb.core.columnar.weights import SATURATED
 from memoradb.core.values import RelationshipRef
-from memoradb.core.weights import SATURATED
 from memoradb.memql.exec.rows.merge_rows import Merging
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.trees.merged_expand import MergedExpand

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from memoradb.core.batch import Batch
-from memoradb.core.columns import lift
+from memoradb.core.columnar.batch import Batch
+from memoradb.core.columnar.columns import lift
 from memoradb.memql.exec.trees.zip_branches import ZipBranches
 from tests.memql.exec.simple_graph import Given, a_context, a_frame, rows_of
 

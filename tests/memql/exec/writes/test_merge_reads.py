@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from memoradb.core.batch import Batch
+from memoradb.core.columnar.batch import Batch
 from memoradb.memql.exec.writes import merge_reads
 from memoradb.memql.exec.writes.merge_reads import looking_up, lookups_of
 from memoradb.memql.plan.expr import Call, Literal, MapOf, Property, Subquery, SubqueryKind, Variable

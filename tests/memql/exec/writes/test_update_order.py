@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.columns import ListColumn
+from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
 from memoradb.memql.exec.runtime.turns import holds_elements

@@ -8,8 +8,8 @@ import pytest
 
 import memoradb
 from memoradb.core.caller import Caller
-from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.spaces import Spaces
 from memoradb.fuzz import thresholds
 from memoradb.memql.exec.writes import waves

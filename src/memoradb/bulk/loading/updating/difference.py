@@ -9,9 +9,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columnar.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import EntityNotFound, LimitError
-from memoradb.core.stored_equality import are_same
+from memoradb.core.scalars.stored_equality import are_same
 from memoradb.storage.memory_limit import NODE_BYTES, RELATIONSHIP_BYTES, reservation_for
 from memoradb.storage.view import Element
 

@@ -7,10 +7,10 @@ from functools import reduce
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Column, IntArray
+from memoradb.core.columnar.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.core.semantics import type_name
 from memoradb.storage.view import Element
 

@@ -11,11 +11,11 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct, run_starts, stably_sorted
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, concat
-from memoradb.core.serde import encode
-from memoradb.core.stored_equality import are_same
+from memoradb.core.columnar.columns import BoolArray, Column, ConstantColumn, IntArray, concat
+from memoradb.core.encoding.serde import encode
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct, run_starts, stably_sorted
+from memoradb.core.scalars.stored_equality import are_same
 from memoradb.storage.memory_limit import reservation_for
 from memoradb.storage.view import Element
 

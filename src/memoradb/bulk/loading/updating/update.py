@@ -8,10 +8,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columnar.columns import IntArray
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Element
 
 from ...hints import Use, counted

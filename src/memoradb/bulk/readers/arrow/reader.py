@@ -8,13 +8,13 @@ from typing import Any
 
 import numpy as np
 
-from memoradb.core.codec import digest
-from memoradb.core.columns import Column, ListColumn, StringColumn, lift
+from memoradb.core.columnar.columns import Column, ListColumn, StringColumn, lift
+from memoradb.core.columnar.list_columns import TypedLists
+from memoradb.core.columnar.vector_columns import Block, VectorColumn
+from memoradb.core.encoding.codec import digest
+from memoradb.core.encoding.packed_vectors import FLOAT32_LIST, VECTOR, Layout
 from memoradb.core.errors import ArgumentError, MemoraDBError
-from memoradb.core.list_columns import TypedLists
-from memoradb.core.packed_vectors import FLOAT32_LIST, VECTOR, Layout
-from memoradb.core.vector_columns import Block, VectorColumn
-from memoradb.core.vectors import Vector, as_floats
+from memoradb.core.scalars.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of, decoded
 
 from ...files.addresses import TABLE_MAGICS

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core.columns import Column
+from memoradb.core.columnar.columns import Column
 from memoradb.core.errors import ArgumentError
 
 from ...files.blocks import open_file

@@ -14,14 +14,14 @@ import pyarrow
 import pyarrow.compute
 import pyarrow.csv as arrow_csv
 
-from memoradb.core.calendar import SECOND_NS
-from memoradb.core.columns import Column, IntArray, ListColumn, TypedColumn, take_or_null
-from memoradb.core.csv_records import Dialect
+from memoradb.core.columnar.columns import Column, IntArray, ListColumn, TypedColumn, take_or_null
 from memoradb.core.errors import ArgumentError, MemoraDBError
-from memoradb.core.temporal_arrays import Declined
-from memoradb.core.temporal_columns import datetimes_at
-from memoradb.core.temporal_parse import parse_zone
-from memoradb.core.temporal_texts import parse_moments
+from memoradb.core.temporal.arrays import Declined
+from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.core.temporal.columns import datetimes_at
+from memoradb.core.temporal.parse import parse_zone
+from memoradb.core.temporal.texts import parse_moments
+from memoradb.core.text.csv_records import Dialect
 from memoradb.storage.arrow import column_of
 
 from ...values.column_types import ColumnType

@@ -11,9 +11,9 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
-from memoradb.core.csv_records import Dialect, after_last_record, records
 from memoradb.core.errors import ArgumentError
+from memoradb.core.numeric.array_sets import is_in
+from memoradb.core.text.csv_records import Dialect, after_last_record, records
 
 from ...files.blocks import Block, read_blocks
 from ...files.charsets import find_encoding

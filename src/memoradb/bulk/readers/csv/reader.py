@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from memoradb.core.columns import lift
-from memoradb.core.csv_records import Dialect, Record, is_plain, records
+from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.text_files import not_utf8
+from memoradb.core.text.csv_records import Dialect, Record, is_plain, records
+from memoradb.core.text.text_files import not_utf8
 from memoradb.core.values import Value
 
 from ...files.blocks import Block, size_of

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, Final
 
-from memoradb.core.csv_records import Dialect, Record, records
+from memoradb.core.text.csv_records import Dialect, Record, records
 
 from ...files.blocks import Block
 from ..table import Batch

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from msgspec import msgpack
 
-from memoradb.core.codec import digest
-from memoradb.core.columns import Column, ListColumn, lift
-from memoradb.core.text_column import TextColumn
+from memoradb.core.columnar.columns import Column, ListColumn, lift
+from memoradb.core.columnar.text_column import TextColumn
+from memoradb.core.encoding.codec import digest
 from memoradb.core.values import Value
 
 from ...files.addresses import canonical

@@ -19,11 +19,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, ListColumn, concat, lift
+from memoradb.core.columnar.columns import BoolArray, Column, ListColumn, concat, lift
+from memoradb.core.columnar.text_column import TextColumn
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.semantics import check_storable
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
-from memoradb.core.text_column import TextColumn
+from memoradb.core.temporal.columns import TemporalColumn, TemporalKind
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 from memoradb.memql.host_values import fits_float
 from memoradb.memql.parameters import normalise

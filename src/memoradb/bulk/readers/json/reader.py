@@ -9,7 +9,7 @@ from functools import cached_property, partial
 from itertools import chain, compress, islice, repeat
 from typing import Any, Final
 
-from memoradb.core.columns import Column, ListColumn, lift
+from memoradb.core.columnar.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.values import Value
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from memoradb.core.columns import Column, lift
+from memoradb.core.columnar.columns import Column, lift
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.text_files import not_utf8
+from memoradb.core.text.text_files import not_utf8
 from memoradb.core.values import Value
 
 from ...hints import Use
