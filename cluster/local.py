@@ -18,10 +18,10 @@ from typing import Any, Final
 
 from memoradb.consensus.raft.messages import FORMAT
 from memoradb.core.clock import monotonic
+from memoradb.server.access.owner_token import FILE
 from memoradb.server.client import connect
-from memoradb.server.owner_token import FILE
 from memoradb.server.peers.authority import Authority
-from memoradb.server.stored import FRONT
+from memoradb.server.tenants.bucket_databases import FRONT
 
 from .management.bootstrap import init
 from .management.status import working_voters

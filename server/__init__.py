@@ -1,36 +1,29 @@
 """Network access to a database over HTTP, the wire protocol, Bolt, MCP and the hook.
 
-Start with ``session``. The protocols in ``http/``, ``wire/``, ``bolt/``, ``mcp/`` and ``hook/`` each decode to a
-``request``. The session admits it and hands it to a route: ``local_route``, or the one in ``cluster/``. ``app`` starts
-and stops the listeners according to ``config``. ``client/`` implements ``memoradb.connect``, and shares ``formats/``
-with them.
+Start with ``session/``. The protocols in ``http/``, ``wire/``, ``bolt/``, ``mcp/`` and ``hook/`` each decode to a
+``request``. The session admits it and hands it to a route: ``running.local_route``, or the one in ``cluster/`` or
+``fleet/``. ``app`` starts and stops the listeners according to ``config``, which ``settings`` fills.
 
-- A session is one client. It enters through an ``endpoint``: a server's ports, or the door of a shared directory.
-  All endpoints of a database share one ``core``, with its counters and ``transactions``.
-- ``databases`` opens and closes those of ``serve --databases``, and ``database_statements`` creates and drops them.
-  ``recalling`` asks several of them at once, and ``stored`` takes them from an object store.
-  ``sync_directory`` lets their sync files go with them, and ``grace`` keeps dropped ones for some days.
-  ``retaining`` applies the rules of retention of the closed ones, at their ``due_times``.
-- ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
-- ``on_loop`` runs the ``short_statements`` on the event loop, and hands the others to a worker.
-  ``syncing`` waits for the disk on its behalf.
-- ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
-- ``quotas`` limits each database and user, and ``streaming`` sends large results as their clients take them.
+- ``access/`` checks passwords and tokens, and tells a caller's rights.
+- ``running/`` runs a request on the event loop or in a worker, and makes a write happen once.
+- ``tenants/`` opens, limits and drops the databases of a server that has several.
+- ``observing/`` has the metrics and logs.
 - ``readers/`` moves long reads to other processes.
-- ``forwarding/`` sends requests to another server, for ``cluster/`` and ``fleet/``.
+- ``forwarding/`` sends requests to another server, for ``cluster/`` and ``fleet/``. ``peers/`` has the addresses and
+  certificates by which servers know each other.
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
+- ``client/`` implements ``memoradb.connect``, and shares ``formats/`` with the protocols.
+- ``webui/`` is the web UI, built from ``ui/``.
+
+The loose modules:
+
+- A session is one client. It enters through an ``endpoint``: a server's ports, or the listener of a shared directory.
+  All endpoints of a database share one ``core``, with its counters and transactions.
+- ``options`` has read levels and bookmarks, and ``fields`` refuses unknown fields of a request.
 - ``items`` is the simple node, edge and vector API, and ``changes`` the change feed.
-- ``authority`` tells who a client is and what it may do, and ``administration`` runs its statements about users.
-  ``provider`` verifies the tokens of an identity provider.
 - ``models`` gives all databases the embedding and the language model of the settings.
-- ``options`` has read levels and bookmarks.
-- ``owner_token`` is the credential of a server that was given none, and ``token_file`` reads a token for either side.
-- ``webui/`` is the window, built from ``ui/``.
+- ``repository_updates`` tells a store of a repository's new commits, and ``backup`` keeps a backup in step.
 - ``proxy`` serves the ports when another process has the database open.
-- ``peers/`` has the addresses and certificates by which servers know each other.
-- ``fleet/`` lets several servers share the databases of one object store.
-- ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
-  ``log_queue`` writes all logs without blocking.
 """
 
 if __name__ != "memoradb.server":

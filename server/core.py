@@ -18,12 +18,12 @@ from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Transaction
 
+from .observing.statement_log import StatementLog
 from .request import Request, Route
-from .scheduler import LONG_NS, Scheduler, Task
-from .short_statements import SHORT_NS, ShortStatements, Usage
-from .statement_log import StatementLog
-from .transactions import OpenTransactions
-from .workers import Workers
+from .running.scheduler import LONG_NS, Scheduler, Task
+from .running.short_statements import SHORT_NS, ShortStatements, Usage
+from .running.transactions import OpenTransactions
+from .running.workers import Workers
 
 PRINCIPALS_MAX: Final = 1_000
 """Maximum principals with their own counters. Further ones count as ``(other)``."""

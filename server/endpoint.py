@@ -12,22 +12,22 @@ from memoradb.memql.administration.catalogue import ONLY_DATABASE
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
 
-from .authority import Authority
+from .access.authority import Authority
+from .access.owner_token import is_owner_token
 from .config import ServerConfig
 from .core import core_of
-from .first_runs import FirstRuns
-from .local_route import LocalRoute
-from .owner_token import is_owner_token
+from .observing.statement_log import StatementLog
 from .request import OwnerRoute, Request, Route
-from .statement_log import StatementLog
-from .workers import Workers
+from .running.first_runs import FirstRuns
+from .running.local_route import LocalRoute
+from .running.workers import Workers
 
 if TYPE_CHECKING:
     from memoradb.backup.follower import Status
 
-    from .databases import Databases
     from .models import Models
-    from .quotas import Quotas
+    from .tenants.databases import Databases
+    from .tenants.quotas import Quotas
     from .transport.tls import Certificate
 
 POLL_SECONDS: Final = 0.005
@@ -57,7 +57,7 @@ class Endpoint:
         """The database's name in grants, tokens and quotas."""
         self.quotas: Quotas | None = None
         if config is not None:
-            from . import quotas
+            from .tenants import quotas
 
             self.quotas = (system and system.quotas) or quotas.Quotas(self.authority, database.query_engine.clock)
             database.storage.size_quota = self.quotas.size_quota(name)

@@ -30,7 +30,7 @@ from .bolt.listener import bolt_refusal
 from .config import ServerConfig
 from .formats.messages import Cancel, Progress
 from .http.errors import refusal
-from .log_queue import STDERR
+from .observing.log_queue import STDERR
 from .transport.tls import certificate_of, listen
 from .wire.calls import Calling, Running, encoded
 from .wire.listener import wire_refusal

@@ -16,11 +16,11 @@ from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed
 
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus
-from .scheduler import Task
-from .short_statements import Usage
-from .streaming import ResultStream
-from .syncing import Pending
-from .transactions import Owner
+from .running.disk_waits import Pending
+from .running.scheduler import Task
+from .running.short_statements import Usage
+from .running.streaming import ResultStream
+from .running.transactions import Owner
 
 T = TypeVar("T")
 

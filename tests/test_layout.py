@@ -4,6 +4,7 @@ import ast
 import os
 import re
 import tomllib
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -68,3 +69,19 @@ def test_no_file_imports_a_test_file() -> None:
     # Parsing every file would take seconds.
     suspects = [path for path in paths if re.search(r"(?<!def )\btest_", path.read_text("utf-8"))]
     assert [path for path in suspects if _imported_names(path) & test_files] == []
+
+
+def test_a_folder_whose_modules_are_layers_lists_them_all():
+    """The linter's own check for missing layers does not look into such folders."""
+    for contract in TOOL["importlinter"]["contracts"]:
+        listed = set(re.findall(r"[\w.]+", " ".join(contract.get("layers", ()))))
+        for folder in contract.get("exhaustive_ignores", ()):
+            (container,) = contract["containers"]
+            files = ROOT.joinpath("src", *container.split("."), folder).glob("[!_]*.py")
+            assert {f"{folder}.{file.stem}" for file in files} - listed == set()
+
+
+@pytest.mark.parametrize("name", ["core", "server"])
+def test_no_folder_is_a_heap_of_modules(name):
+    counts = Counter(path.parent.relative_to(ROOT) for path in (ROOT / name).rglob("[!_]*.py"))
+    assert {folder: count for folder, count in counts.items() if count > 30} == {}

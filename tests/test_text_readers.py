@@ -25,8 +25,8 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.exchange import importing
 from memoradb.exchange.markdown_files import Export
 from memoradb.fuzz.script import read_script
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.client.assistant import Remote
-from memoradb.server.owner_token import ensure_token
 from memoradb.server.settings import Settings
 from tests.cli.command import memoradb as run_command
 from tests.server.served import serve

@@ -30,7 +30,7 @@ from bench.report import ROUNDS, Row, publish
 from bench.retrieval.data import questions
 from bench.retrieval.stores import Stores, copied
 from bench.served.run import HOST, Server, body_of, repeating
-from memoradb.server.owner_token import ensure_token
+from memoradb.server.access.owner_token import ensure_token
 from tests.window.browser import chromium, settle, violations
 from ui import build
 

@@ -1,4 +1,4 @@
-"""The quotas of databases and users, as the catalogue keeps them. ``server.quotas`` enforces them."""
+"""The quotas of databases and users, as the catalogue keeps them. ``server.tenants.quotas`` enforces them."""
 
 from __future__ import annotations
 

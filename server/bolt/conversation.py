@@ -22,14 +22,14 @@ from memoradb.memql.administration.statements import ALIAS, ONLY_NAME
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import is_administration, parse_administration
 
-from ..attempts import lost_transaction
-from ..authority import FORBIDDEN, Password, Secret
-from ..databases import SYSTEM
+from ..access.authority import FORBIDDEN, Password, Secret
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS, RequestOptions
 from ..request import Request
-from ..scheduler import Task
+from ..running.attempts import lost_transaction
+from ..running.scheduler import Task
 from ..session import Session
+from ..tenants.databases import SYSTEM
 from . import routing
 from .answers import AGENT, success, summary
 from .framing import Version

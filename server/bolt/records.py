@@ -14,8 +14,8 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, StatementResult
 
-from ..scheduler import Task
-from ..streaming import ResultStream
+from ..running.scheduler import Task
+from ..running.streaming import ResultStream
 from ..transport.eager import start_eagerly
 from ..transport.runs import is_short, runs
 from ..transport.traffic import STEP_BYTES, Payload

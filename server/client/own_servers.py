@@ -25,8 +25,8 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.core.host.own_store import own_store
 from memoradb.core.lock_file import LockFile, LockHeld, read_holder
 
+from ..access.token_file import read_owner_token
 from ..config import is_loopback
-from ..token_file import read_owner_token
 from .connections import no_answer
 
 POLL_SECONDS: Final = 0.02

@@ -27,8 +27,8 @@ from memoradb.core.spaces import Spaces
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 
-from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted, terms_in_transaction
+from ..running.attempts import Attempts, lost_transaction
 from .connections import no_answer, watched
 from .own_servers import OwnerTokens
 from .remote import FeedPage, RemoteCommit, client_closed

@@ -20,21 +20,21 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
-from ..attempts import REFUSALS, Attempts, lost_transaction
 from ..core import SessionCore
 from ..formats.messages import Client, Run
 from ..forwarding.link import Link
 from ..forwarding.sender import Remote, Sender
 from ..forwarding.waits import REVIEW_SECONDS, Hold
-from ..local_route import LocalRoute
-from ..on_loop import OnLoop
 from ..options import RequestOptions, ServerStatus, max_age_ms, restricted, unknown_bookmark
 from ..request import NOT_NOW, NotNow, Request, signed
-from ..scheduler import Task
-from ..short_statements import SHORT_MAX, SHORT_TEXT_MAX, Usage
-from ..syncing import Pending
-from ..workers import Workers
-from ..writes import identified
+from ..running.attempts import REFUSALS, Attempts, lost_transaction
+from ..running.disk_waits import Pending
+from ..running.local_route import LocalRoute
+from ..running.on_loop import OnLoop
+from ..running.scheduler import Task
+from ..running.short_statements import SHORT_MAX, SHORT_TEXT_MAX, Usage
+from ..running.workers import Workers
+from ..running.writes import identified
 from .gateway import Gateway
 from .member import Member
 from .writes import LeaderWrite

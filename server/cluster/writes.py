@@ -15,11 +15,11 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from ..forwarding.waits import CANCEL_SECONDS, Hold
-from ..on_loop import OnLoop
 from ..options import RequestOptions
 from ..request import Request
-from ..scheduler import Task
-from ..writes import Write
+from ..running.on_loop import OnLoop
+from ..running.scheduler import Task
+from ..running.writes import Write
 from .gateway import Gateway
 
 MAKE_WAY_SECONDS: Final = 2.0

@@ -21,7 +21,6 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed
 
-from ..attempts import REFUSALS, Attempts, lost_transaction
 from ..endpoint import Endpoint
 from ..formats.frames import encode_frame
 from ..formats.messages import Call, Client, Run, to_frame, to_wire
@@ -30,11 +29,12 @@ from ..forwarding.sender import Remote, Sender
 from ..forwarding.waits import Hold
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus
 from ..request import NOT_NOW, NotNow, Request
-from ..scheduler import Task
-from ..short_statements import Usage
-from ..syncing import Pending
+from ..running.attempts import REFUSALS, Attempts, lost_transaction
+from ..running.disk_waits import Pending
+from ..running.scheduler import Task
+from ..running.short_statements import Usage
+from ..running.writes import identified
 from ..transport.runs import is_light, is_short
-from ..writes import identified
 from .links import Links
 
 T = TypeVar("T")

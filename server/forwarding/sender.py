@@ -22,7 +22,6 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
-from ..attempts import REFUSALS, lost_transaction
 from ..core import SessionCore
 from ..formats.answers import Answer, check_text, collect, sendable
 from ..formats.frames import Frame, encode_frame
@@ -41,11 +40,12 @@ from ..formats.messages import (
 )
 from ..options import RequestOptions, restricted
 from ..request import Request
-from ..scheduler import Task
-from ..streaming import ResultStream, broken_off
+from ..running.attempts import REFUSALS, lost_transaction
+from ..running.scheduler import Task
+from ..running.streaming import ResultStream, broken_off
+from ..running.workers import Workers
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.runs import is_light
-from ..workers import Workers
 from .link import Link
 from .waits import Hold
 

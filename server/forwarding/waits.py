@@ -10,7 +10,7 @@ from typing import Final
 
 from memoradb.core.clock import monotonic
 
-from ..scheduler import Task
+from ..running.scheduler import Task
 from .link import Link
 
 REVIEW_SECONDS: Final = 0.02

@@ -24,7 +24,7 @@ from memoradb.storage.background.job import Policy
 
 from ..core import SessionCore
 from ..endpoint import Endpoint
-from ..scheduler import Task
+from ..running.scheduler import Task
 from ..session import Access, Session
 from . import PRINCIPAL
 from .capture import capture, sent_at

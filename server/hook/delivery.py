@@ -26,10 +26,10 @@ from memoradb.memory.operations.remind import REMINDER_MS, REQUEST_BYTES, Briefi
 from memoradb.memory.reminding.prompts import failures
 
 from ..endpoint import Endpoint
-from ..following import follow
+from ..repository_updates import follow
 from ..request import Request
+from ..running.thread_pool import ThreadPool
 from ..session import Session
-from ..thread_pool import ThreadPool
 from . import DELIVERY_MS
 from .events import Event
 

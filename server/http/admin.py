@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import ClassVar, Final
 
-from ..metrics import health, latency_text, prometheus_text, words_of_state
+from ..observing.metrics import health, latency_text, prometheus_text, words_of_state
 from .base import Handler
 
 PROMETHEUS: Final = "text/plain; version=0.0.4; charset=utf-8"

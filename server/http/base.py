@@ -16,12 +16,12 @@ from tornado.web import Application, HTTPError
 from memoradb.core.errors import ArgumentError, AuthenticationError, MemoraDBError, RemoteProtocolError
 from memoradb.core.outcomes import is_in_doubt
 
-from ..attempts import REFUSALS
-from ..authority import Secret, credential
+from ..access.authority import Secret, credential
 from ..endpoint import Endpoint
 from ..fields import check_names
 from ..formats.http_values import JSON
 from ..options import HEADERS, RequestOptions, from_headers, to_headers
+from ..running.attempts import REFUSALS
 from ..session import Session
 from ..transport.browsers import check_local
 from ..transport.traffic import Payload

@@ -14,7 +14,7 @@ from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemotePro
 from ..fields import check_fields
 from ..formats.http_values import JSON, json_bytes, json_payload
 from ..formats.messages import decode_value
-from ..scheduler import limit_current
+from ..running.scheduler import limit_current
 from ..session import Session
 from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, decode_json, short_fields
 from ..transport.envelope import json_timeout

@@ -23,7 +23,7 @@ from memoradb.memql.syntax.tokens import RESERVED
 
 from ..formats.http_values import JSON
 from ..request import Request
-from ..scheduler import Task
+from ..running.scheduler import Task
 from ..session import Access
 from ..transport.decoding import decode_json
 from ..transport.runs import encoded

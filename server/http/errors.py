@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from memoradb.core import errors
 
-from ..authority import FORBIDDEN, THROTTLED
+from ..access.authority import FORBIDDEN, THROTTLED
 from ..formats.http_values import json_bytes
 
 CLIENT_CLOSED_REQUEST: Final = 499

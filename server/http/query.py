@@ -25,9 +25,9 @@ from ..formats.http_values import (
 )
 from ..items import Statement
 from ..request import Request
-from ..scheduler import Task
+from ..running.scheduler import Task
+from ..running.streaming import ResultStream
 from ..session import Session
-from ..streaming import ResultStream
 from ..transport.runs import checked
 from ..transport.traffic import Payload
 from . import shapes

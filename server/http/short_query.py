@@ -24,7 +24,7 @@ from tornado.httputil import (
 
 from memoradb.core.errors import AuthenticationError
 
-from ..authority import credential
+from ..access.authority import credential
 from ..endpoint import Endpoint
 from ..formats.http_values import JSON, MSGPACK, msgpack_result
 from ..options import to_headers

@@ -7,7 +7,7 @@ from urllib.parse import parse_qsl
 
 from memoradb.core.errors import AuthenticationError, MemoraDBError
 
-from ..authority import Identity, Password, Secret
+from ..access.authority import Identity, Password, Secret
 from ..fields import check_names
 from ..request import Request
 from ..session import WINDOW, Session

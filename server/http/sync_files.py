@@ -11,9 +11,9 @@ from memoradb.backup.folder import Folder
 from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError, DiskFull
 
-from ..databases import not_found
 from ..request import Request
-from ..sync_directory import folder_of
+from ..tenants.databases import not_found
+from ..tenants.sync_directory import folder_of
 from ..transport.traffic import Payload
 from .base import Handler
 

@@ -32,7 +32,7 @@ from memoradb.memory.operations.activity import activity
 from memoradb.memory.operations.insight import statistics
 from memoradb.memory.operations.questions import questions
 
-from ..authority import Identity, Secret
+from ..access.authority import Identity, Secret
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
 from .base import Handler

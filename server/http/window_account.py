@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from memoradb.core.caller import Action
 
-from ..databases import SYSTEM, not_found
+from ..access.tokens import UNNAMED
 from ..session import Session
-from ..tokens import UNNAMED
+from ..tenants.databases import SYSTEM, not_found
 from .base import prefix_of
 from .window import ANONYMOUS, WindowHandler, place_of
 

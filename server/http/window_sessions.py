@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from memoradb.core.clock import Clock
 
-from ..authority import Identity
+from ..access.authority import Identity
 
 LIFETIME_NS: Final = 12 * 3_600 * 10**9
 """Time after which a browser must sign in again: longer than a working day, shorter than until the next."""

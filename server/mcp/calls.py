@@ -28,9 +28,9 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..fields import check_names
-from ..following import follow
 from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
+from ..repository_updates import follow
 from ..request import Request
 from ..session import Session, at_owner
 from .arguments import as_meant

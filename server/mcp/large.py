@@ -20,7 +20,7 @@ from memoradb.core.concurrency.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.storage.log.io_thread import IoThread
 
-from ..thread_pool import run_into
+from ..running.thread_pool import run_into
 from ..transport.traffic import SMALL_BYTES, Payload
 from .catalogue import TIMEOUT_MS
 

@@ -30,7 +30,7 @@ from memoradb.memql.session import QueryEngine
 from memoradb.memql.syntax.ast import StatementMode
 from memoradb.storage.view import GraphView
 
-from ..scheduler import Task
+from ..running.scheduler import Task
 from .messages import Open, Run
 from .reader import Reader
 

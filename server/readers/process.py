@@ -28,7 +28,7 @@ from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.transactions.sequencer import MemorySequencer
 
-from ..scheduler import Scheduler, Task
+from ..running.scheduler import Scheduler, Task
 from .messages import Advance, Cancel, Declined, Done, Failed, Open, Rows, Run, Started, encode, received
 
 

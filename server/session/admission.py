@@ -9,15 +9,15 @@ from msgspec import structs
 
 from memoradb.core.errors import Cancelled, ConfigurationError, DatabaseClosed, DatabaseNotFound
 
-from ..databases import SYSTEM
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS, check_options
 from ..request import Request
-from ..scheduler import DECODING_NS, LONG_NS, Task
+from ..running.scheduler import DECODING_NS, LONG_NS, Task
+from ..tenants.databases import SYSTEM
 from .entry import SessionEntry
 
 if TYPE_CHECKING:
-    from ..quotas import Claim
+    from ..tenants.quotas import Claim
 
 T = TypeVar("T")
 

@@ -11,9 +11,9 @@ from __future__ import annotations
 from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 
-from ..databases import SYSTEM
 from ..endpoint import Endpoint
 from ..options import ServerStatus
+from ..tenants.databases import SYSTEM
 from .identity import SessionIdentity
 
 

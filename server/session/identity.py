@@ -12,13 +12,13 @@ from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Rights
 
-from ..authority import FORBIDDEN, Secret
+from ..access.authority import FORBIDDEN, Secret
+from ..access.tokens import UNNAMED
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS, RequestOptions, check_options, restricted
 from ..request import Request
-from ..scheduler import Task
-from ..tokens import UNNAMED
-from ..transactions import Owner
+from ..running.scheduler import Task
+from ..running.transactions import Owner
 
 NAME_MAX: Final = 256
 """Characters kept of the name that a client gives itself."""

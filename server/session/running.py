@@ -17,17 +17,17 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command, parse_administration
 from memoradb.storage.transactions.transaction import Committed
 
-from ..administration import administer
-from ..databases import SYSTEM
+from ..access.administration import administer
 from ..options import DEFAULT_OPTIONS, check_options
-from ..recalling import names_databases, recall_in_each
 from ..request import NOT_NOW, Request
-from ..scheduler import Task
-from ..syncing import AwaitedReply, Pending
+from ..running.disk_waits import AwaitedReply, Pending
+from ..running.scheduler import Task
+from ..tenants.databases import SYSTEM
+from ..tenants.merged_recall import names_databases, recall_in_each
 from .admission import SessionAdmission
 
 if TYPE_CHECKING:
-    from ..quotas import Claim
+    from ..tenants.quotas import Claim
 
 T = TypeVar("T")
 

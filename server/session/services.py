@@ -29,10 +29,10 @@ from memoradb.storage.view import GraphView, IndexDefinition
 
 from ..changes import Page, page, wait_for_changes
 from ..endpoint import POLL_SECONDS
-from ..metrics import Metrics, collect
+from ..observing.metrics import Metrics, collect
 from ..options import RequestOptions, check_options
 from ..request import OwnerRoute, Request
-from ..scheduler import Task
+from ..running.scheduler import Task
 from .running import SessionRunner
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from memoradb.core.values import Value
 
 from ..formats.messages import for_peer
 from ..formats.wire_results import run_frames
-from ..scheduler import Task
-from ..streaming import ResultStream
+from ..running.scheduler import Task
+from ..running.streaming import ResultStream
 from ..transport.runs import checked
 from ..transport.traffic import Payload
 

@@ -17,10 +17,10 @@ from memoradb.clients.claude_code import slug_of
 from memoradb.exchange.importing import import_source
 from memoradb.memory.reminding.asking import AT_START
 from memoradb.memory.transfer.loaded_files import loaded_texts
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.hook.events import value_at
-from memoradb.server.owner_token import ensure_token
 from tests.assistants.installing import answering, install, put
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port

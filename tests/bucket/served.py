@@ -5,7 +5,7 @@ from contextlib import contextmanager
 import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.stored import StoredDatabases
+from memoradb.server.tenants.bucket_databases import StoredDatabases
 from tests.ports import free_port
 from tests.server.served import Served
 

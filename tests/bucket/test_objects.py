@@ -11,7 +11,7 @@ import memoradb
 from memoradb.bucket.places import store_at
 from memoradb.core import errors
 from memoradb.fuzz.processes.store import environment
-from memoradb.server.stored import StoredDatabases
+from memoradb.server.tenants.bucket_databases import StoredDatabases
 from tests.backup import stores
 from tests.backup.erased import ERASE, MARKER, waiting
 from tests.bucket.buckets import COUNT, holds

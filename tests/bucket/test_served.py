@@ -8,7 +8,7 @@ import pytest
 import memoradb
 from memoradb.bucket import bucket
 from memoradb.core import errors
-from memoradb.server.stored import StoredDatabases
+from memoradb.server.tenants.bucket_databases import StoredDatabases
 from tests.backup.erased import MARKER, waiting
 from tests.backup.sites import Store
 from tests.bucket.buckets import holds

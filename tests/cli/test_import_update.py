@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
-from memoradb.server.tokens import add_token
+from memoradb.server.access.tokens import add_token
 from tests.cli.command import memoradb
 from tests.server.served import serve
 

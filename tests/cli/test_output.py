@@ -9,7 +9,7 @@ import pytest
 
 from memoradb.cli.output import show
 from memoradb.database import open_here
-from memoradb.server.log_queue import LogFormatter
+from memoradb.server.observing.log_queue import LogFormatter
 from tests.cli.command import memoradb
 
 CONTROLS = "\x1b\x07\x9b\x7f\x08\u202e"

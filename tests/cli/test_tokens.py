@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.server.tokens import Tokens, add_token, read_tokens
+from memoradb.server.access.tokens import Tokens, add_token, read_tokens
 from memoradb.storage.opening.directory import TOKENS
 from tests.cli.command import memoradb
 from tests.server.certificates import certify

@@ -16,8 +16,8 @@ from memoradb.core.error_table import FAULTS
 from memoradb.memql.functions import registry
 from memoradb.memql.functions.registry import FunctionDefinition
 from memoradb.memql.syntax.tokens import RESERVED
-from memoradb.server.metrics import kind_of
-from memoradb.server.metrics_help import HELP
+from memoradb.server.observing.metrics import kind_of
+from memoradb.server.observing.metrics_help import HELP
 from memoradb.server.settings import SETTINGS
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_commands import commands_page

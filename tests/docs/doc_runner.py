@@ -136,9 +136,9 @@ class PageRun:
             data = self._directory / f"memoradb-data-{self._directories}"
             self._database = steady_database(str(data) if served else None)
             if served:
+                from memoradb.server.access.owner_token import ensure_token
                 from memoradb.server.app import running
                 from memoradb.server.config import ServerConfig
-                from memoradb.server.owner_token import ensure_token
 
                 if "mcp" in self._ports:
                     # Import before the server thread does, or an example could see a partly imported SDK.

@@ -16,8 +16,8 @@ import pytest
 import memoradb
 from memoradb.cluster.local import LocalCluster, LocalFleet
 from memoradb.core.errors import AuthenticationError, ConfigurationError
-from memoradb.server.owner_token import FILE
-from memoradb.server.tokens import add_token, revoke_token
+from memoradb.server.access.owner_token import FILE
+from memoradb.server.access.tokens import add_token, revoke_token
 from memoradb.storage.opening.salvage import salvage
 from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, refused, running, served
 from tests.end_to_end.stranger import ports_of, refused_protocols

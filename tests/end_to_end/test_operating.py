@@ -11,7 +11,7 @@ import pytest
 import memoradb
 from memoradb.cluster.management.bootstrap import init
 from memoradb.core.errors import AuthenticationError, ProtocolError, StorageError
-from memoradb.server.tokens import add_token, revoke_token
+from memoradb.server.access.tokens import add_token, revoke_token
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
 from tests.server.certificates import certify

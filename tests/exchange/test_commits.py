@@ -12,7 +12,7 @@ from memoradb.core.host.repository import place_of
 from memoradb.exchange import commits
 from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import briefing, remind
-from memoradb.server import following
+from memoradb.server import repository_updates
 from tests.assistants.claude_sessions import Client, home  # noqa: F401 - a fixture
 from tests.cli.command import memoradb as cli
 from tests.exchange.git_history import Repository
@@ -152,13 +152,13 @@ def test_without_a_commit_or_without_git_the_report_names_the_cause(db, reposito
 
 
 def test_new_commits_follow_when_a_session_starts_until_the_source_is_removed(repository, tmp_path, monkeypatch):
-    monkeypatch.setattr(following, "COMMITS_AFTER_SECONDS", 0)
+    monkeypatch.setattr(repository_updates, "COMMITS_AFTER_SECONDS", 0)
     monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
 
     def start(session):
         event = {"hook_event_name": "SessionStart", "session_id": session, "cwd": str(repository.path)}
         cli("memory", "hook", "--data", str(tmp_path / "store"), "--client", "claude-code", stdin=json.dumps(event))
-        eventually(lambda: not following._importing)
+        eventually(lambda: not repository_updates._importing)
 
     with memoradb.open(tmp_path / "store") as db:
         repository.commit(RETRIES)
@@ -192,7 +192,7 @@ def test_new_commits_follow_in_every_kind_of_checkout(db, repository, tmp_path, 
     assert not import_source(db, source).failed
     repository.path = checkout
     repository.commit(ROUNDING)
-    following._import_again(place_of(str(checkout)), db)
+    repository_updates._import_again(place_of(str(checkout)), db)
     assert current(db) == [RETRIES, ROUNDING]
     assert [project.name for project in db.memory.projects()] == [place_of(str(checkout)).project]
 

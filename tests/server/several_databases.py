@@ -6,9 +6,9 @@ from functools import partial
 import pytest
 
 import memoradb
-from memoradb.server import databases
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
+from memoradb.server.tenants import databases
 from memoradb.sharing.open import hold
 from tests.ports import free_port
 from tests.server.served import Served

@@ -13,10 +13,10 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.temporal.calendar import SECOND_NS
+from memoradb.server.access.tokens import add_token, revoke_token
 from memoradb.server.core import SessionCore
 from memoradb.server.http.base import Routes
 from memoradb.server.http.short_query import QueryRoutes, ShortQuery
-from memoradb.server.tokens import add_token, revoke_token
 from memoradb.server.wire.listener import WireConnection
 from tests.server import ways_in
 from tests.server.http.item_requests import GRAPH, item_requests

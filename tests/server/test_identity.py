@@ -12,7 +12,7 @@ import memoradb.server
 from memoradb.cli.main import commands
 from memoradb.core.errors import AuthenticationError, Cancelled, MemQLError, TransactionClosed
 from memoradb.core.origin import Origin
-from memoradb.server.tokens import add_token, revoke_token
+from memoradb.server.access.tokens import add_token, revoke_token
 from tests.server.served import Served, serve
 from tests.server.ways_in import connect
 from tests.sharing.elsewhere import open_elsewhere

@@ -12,12 +12,12 @@ from memoradb.bucket import bucket
 from memoradb.bucket.places import store_at
 from memoradb.core.errors import ConfigurationError, QueryWarning
 from memoradb.memory.embed import hashed, imposed, models, questions, scale
-from memoradb.server import databases
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.models import Models
 from memoradb.server.settings import Settings
-from memoradb.server.stored import StoredDatabases
+from memoradb.server.tenants import databases
+from memoradb.server.tenants.bucket_databases import StoredDatabases
 from tests.memory.distilling import scripted
 from tests.memory.embed.models import SAME, downloads, known
 from tests.ports import free_port

@@ -21,7 +21,7 @@ def served(tmp_path_factory):
         patch.setattr(pool, "TRIAL_NS", 0)
         patch.setattr(pool, "TICK_SECONDS", 0.05)
         patch.setattr(reader, "PATIENCE_SECONDS", 60)
-        patch.setattr("memoradb.server.short_statements.SHORT_NS", -1)
+        patch.setattr("memoradb.server.running.short_statements.SHORT_NS", -1)
         with serve(path=tmp_path_factory.mktemp("readers"), workers=1) as found:
             found.database.execute("UNWIND range(1, 3000) AS n CREATE (:A {n: n, s: 's' + n % 7})-[:R {w: 0.5}]->()")
             yield found

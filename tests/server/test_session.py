@@ -21,7 +21,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.core import SessionCore
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.request import Request
-from memoradb.server.scheduler import LEASE_NS, Task
+from memoradb.server.running.scheduler import LEASE_NS, Task
 from memoradb.server.session import Session
 from tests.server.served import LONG
 from tests.waiting import eventually_async
@@ -63,7 +63,7 @@ def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
 
 
 def test_clients_that_send_a_new_text_together_need_one_worker(monkeypatch) -> None:
-    monkeypatch.setattr("memoradb.server.first_runs.LEASE_NS", 10**12)
+    monkeypatch.setattr("memoradb.server.running.first_runs.LEASE_NS", 10**12)
 
     async def work(session: Session, core: SessionCore) -> None:
         assert await asyncio.gather(*(ask(session, "RETURN 1 AS x") for _ in range(20))) == [[[1]]] * 20

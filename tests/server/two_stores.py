@@ -8,9 +8,9 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import SeededRandom
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.server.served import Served
 from tests.window.visitor import cookies_with

@@ -27,7 +27,7 @@ from memoradb.core.errors import (
 from memoradb.memql.session import Options
 from memoradb.server.client import remote
 from memoradb.server.client.wire_client import WireConnection
-from memoradb.server.retried import KEPT_ROWS_MAX
+from memoradb.server.running.stored_answers import KEPT_ROWS_MAX
 from tests.sharing.elsewhere import open_elsewhere
 from tests.traces import traces
 

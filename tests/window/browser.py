@@ -8,9 +8,9 @@ from contextlib import contextmanager
 from playwright.sync_api import Browser, ConsoleMessage, Page, sync_playwright
 
 import memoradb
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from ui.build import UI
 

@@ -11,13 +11,13 @@ import pytest
 
 from memoradb.cli.access import Access
 from memoradb.cli.banner import announcement
+from memoradb.server.access.owner_token import FILE
+from memoradb.server.access.tokens import add_token, revoke_token
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
 from memoradb.server.http.window import SharedReads
-from memoradb.server.owner_token import FILE
 from memoradb.server.proxy import contents_of
 from memoradb.server.settings import Settings
-from memoradb.server.tokens import add_token, revoke_token
 from tests.end_to_end.processes import environment, memoradb_command, running
 from tests.window.visitor import Visitor
 

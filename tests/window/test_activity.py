@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 
 from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import remind
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
 from tests.memory.operations.clients import client, current
 from tests.ports import free_port
 from tests.server.mcp.talking import talk

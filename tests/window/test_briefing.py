@@ -6,9 +6,9 @@ import pytest
 from playwright.sync_api import expect
 
 from memoradb.memql.time_zone import set_zone
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.tokens import add_token
 from tests.assistants.claude_sessions import Client, home  # noqa: F401 - a fixture
 from tests.ports import free_port
 from tests.repositories import a_repository, git

@@ -3,9 +3,9 @@
 from playwright.sync_api import expect
 
 import memoradb
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.waiting import eventually
 

@@ -4,9 +4,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import expect
 
+from memoradb.server.access.owner_token import ensure_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
 from tests.ports import free_port
 from tests.server.mcp.talking import call, talk
 

@@ -11,11 +11,11 @@ from playwright.sync_api import Locator, Page, expect
 
 import memoradb
 from memoradb.core.clock import ManualClock
+from memoradb.server.access.authority import FAILURES_MAX, Identity
+from memoradb.server.access.owner_token import FILE, ensure_token
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
-from memoradb.server.authority import FAILURES_MAX, Identity
 from memoradb.server.http.window_sessions import LIFETIME_NS, PER_USER_MAX, BrowserSessions
-from memoradb.server.owner_token import FILE, ensure_token
-from memoradb.server.tokens import add_token
 from tests.server.several_databases import several
 from tests.window.console import button, editor
 from tests.window.visitor import cookies_from
@@ -94,7 +94,7 @@ def test_users_sign_in_work_with_their_rights_and_sign_out(db, address, context,
 
 
 def test_wrong_passwords_are_limited_and_do_not_tell_which_users_exist(db, address, context, monkeypatch) -> None:
-    monkeypatch.setattr("memoradb.server.authority.PAUSE_SECONDS", 3_600)
+    monkeypatch.setattr("memoradb.server.access.authority.PAUSE_SECONDS", 3_600)
     add_user(db, "ada", "reader")
 
     def attempts(user: str) -> list[tuple[int, str]]:

@@ -10,10 +10,10 @@ from playwright.sync_api import expect
 from memoradb.core.host.hook_folder import FAILED, HookFolder
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
+from memoradb.server.access.owner_token import ensure_token
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.owner_token import ensure_token
-from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.waiting import eventually
 from tests.window import browser

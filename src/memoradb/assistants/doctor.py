@@ -34,11 +34,11 @@ from memoradb.core.host.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health
+from memoradb.server.access.token_file import VARIABLE as TOKEN_VARIABLE
+from memoradb.server.access.token_file import token_in_environment
 from memoradb.server.client.assistant import Remote
 from memoradb.server.client.releases import check_server
 from memoradb.server.hook import PROBE, REMOTE
-from memoradb.server.token_file import VARIABLE as TOKEN_VARIABLE
-from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.ready import warm_up

@@ -8,11 +8,11 @@ from dataclasses import replace
 from typing import Self
 
 from memoradb.core.errors import ConfigurationError, StorageError
+from memoradb.server.access.owner_token import ensure_token, token_path
+from memoradb.server.access.tokens import read_tokens
 from memoradb.server.client.own_servers import Listing
 from memoradb.server.config import ServerConfig, is_loopback
-from memoradb.server.owner_token import ensure_token, token_path
 from memoradb.server.settings import Settings
-from memoradb.server.tokens import read_tokens
 from memoradb.storage.opening.directory import TOKENS
 
 

@@ -6,9 +6,9 @@ import sys
 
 from memoradb.clients.setup.launch import shell_line
 from memoradb.core.version import __version__
+from memoradb.server.access.token_file import exposure
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.proxy import Contents
-from memoradb.server.token_file import exposure
 
 from .access import Access
 from .examples import OF_ANY_GRAPH, OF_SEVERAL, OF_THE_SAMPLE, example_lines, token_in_shell

@@ -20,7 +20,7 @@ from prompt_toolkit.lexers import Lexer
 
 from memoradb.memql.syntax.completion import KEYWORDS, Names, complete
 from memoradb.memql.syntax.tokens import RESERVED
-from memoradb.server.statement_log import loggable
+from memoradb.server.observing.statement_log import loggable
 
 _PIECE: Final = re.compile(
     r"""

@@ -24,8 +24,8 @@ from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
 from memoradb.core.host import model_marks
 from memoradb.core.host.local_paths import is_same, path_of
+from memoradb.server.access.token_file import token_in_environment
 from memoradb.server.mcp.relay import Client, Relay
-from memoradb.server.token_file import token_in_environment
 from memoradb.sharing.attach import attach
 from memoradb.sharing.call import Connection
 from memoradb.sharing.claim import Claim

@@ -84,7 +84,7 @@ class McpHolder:
 
     def _open(self) -> Endpoint:
         from memoradb.server.endpoint import Endpoint
-        from memoradb.server.log_queue import log_in_background
+        from memoradb.server.observing.log_queue import log_in_background
         from memoradb.sharing.open import hold
 
         log_in_background()

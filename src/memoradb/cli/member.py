@@ -25,7 +25,7 @@ from memoradb.core.ram.garbage import short_collections
 from memoradb.core.text.printable import printable
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
-from memoradb.server.log_queue import STDOUT
+from memoradb.server.observing.log_queue import STDOUT
 from memoradb.server.peers.authority import Authority
 from memoradb.server.proxy import contents_of
 from memoradb.server.settings import Settings

@@ -25,17 +25,17 @@ from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDir
 from memoradb.core.ram.garbage import short_collections
 from memoradb.core.text.printable import printable
 from memoradb.database import open_here
+from memoradb.server.access.tokens import Tokens, read_tokens
 from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig
-from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
-from memoradb.server.log_queue import STDOUT, log_in_background
 from memoradb.server.models import Models
+from memoradb.server.observing.log_queue import STDOUT, log_in_background
+from memoradb.server.observing.statement_log import append
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import SETTINGS, Settings
-from memoradb.server.statement_log import append
-from memoradb.server.stored import FRONT, LOCATION, StoredDatabases
-from memoradb.server.tokens import Tokens, read_tokens
+from memoradb.server.tenants.bucket_databases import FRONT, LOCATION, StoredDatabases
+from memoradb.server.tenants.databases import SYSTEM, DatabaseStore, Subfolders
 from memoradb.server.transport.tls import certificate_of
 from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import IDENTITY, is_read_only

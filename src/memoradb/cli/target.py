@@ -52,8 +52,8 @@ def opened(
     if url is None and (user or ca_file):
         raise click.UsageError("--user and --ca-file need --url.")
     if token_file := given.get("memoradb.token_file"):
+        from memoradb.server.access.token_file import exposure
         from memoradb.server.client.assistant import Remote
-        from memoradb.server.token_file import exposure
 
         if url is None:
             raise click.UsageError("--token-file needs --url.")
@@ -70,7 +70,7 @@ def opened(
             flag = "--import-hosts" if hosts else "--import-directory"
             raise click.UsageError(f"A server reads its own files: give {flag} to `memoradb serve`.")
         if token is None and user is None:
-            from memoradb.server.token_file import token_in_environment
+            from memoradb.server.access.token_file import token_in_environment
 
             token = token_in_environment()  # click takes an empty one for none
         with memoradb.connect(

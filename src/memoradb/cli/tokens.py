@@ -45,7 +45,7 @@ def add(
     """Create a token and print it."""
     import memoradb
     from memoradb.memql.administration.secrets import expiry
-    from memoradb.server.tokens import add_token
+    from memoradb.server.access.tokens import add_token
     from memoradb.sharing.claim import IDENTITY
 
     end = None if expires is None else expiry(expires, datetime.now(UTC).replace(microsecond=0))
@@ -62,7 +62,7 @@ def add(
 @json_option
 def list_tokens(settings: Settings, as_json: bool) -> None:
     """List the tokens' names, rights and creation times."""
-    from memoradb.server.tokens import read_tokens
+    from memoradb.server.access.tokens import read_tokens
 
     data = directory(settings.values["data"], make=False)
     tokens = read_tokens(data)
@@ -87,7 +87,7 @@ def list_tokens(settings: Settings, as_json: bool) -> None:
 @click.argument("name")
 def revoke(settings: Settings, name: str) -> None:
     """Revoke a token. Authentication stays on, even if it was the last one."""
-    from memoradb.server.tokens import read_tokens, revoke_token
+    from memoradb.server.access.tokens import read_tokens, revoke_token
 
     data = directory(settings.values["data"], make=False)
     revoke_token(data, name)

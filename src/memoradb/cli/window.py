@@ -20,13 +20,13 @@ import click
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, StorageError
 from memoradb.core.ram.garbage import short_collections
+from memoradb.server.access.owner_token import ensure_token
+from memoradb.server.access.token_file import token_in_environment
 from memoradb.server.app import listening_socket
 from memoradb.server.client.assistant import Remote
 from memoradb.server.config import ServerConfig
-from memoradb.server.log_queue import log_in_background
-from memoradb.server.owner_token import ensure_token
+from memoradb.server.observing.log_queue import log_in_background
 from memoradb.server.proxy import LOOPBACK
-from memoradb.server.token_file import token_in_environment
 
 from .serve import serve_until_stopped
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.database import Database
 from memoradb.server.endpoint import Endpoint
-from memoradb.server.loop_thread import LoopThread
+from memoradb.server.running.loop_thread import LoopThread
 
 from . import leaving
 

@@ -10,9 +10,9 @@ from memoradb.cluster.management.bootstrap import init
 from memoradb.cluster.management.status import working_voters
 from memoradb.cluster.member import open_member
 from memoradb.core.errors import DiskFull, MemQLError
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.server.served import Served, serve
 from tests.waiting import eventually

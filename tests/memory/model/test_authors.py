@@ -17,11 +17,11 @@ from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.operations.remind import remind
+from memoradb.server.access.tokens import add_token
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.http.window_captions import captions
 from memoradb.server.mcp.app import make_server
 from memoradb.server.mcp.relay import Client
-from memoradb.server.tokens import add_token
 from tests.cli.command import memoradb as cli
 from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store, settle

@@ -10,7 +10,7 @@ import memoradb
 from memoradb.server.app import running
 from memoradb.server.bolt import framing
 from memoradb.server.config import ServerConfig
-from memoradb.server.databases import Subfolders
+from memoradb.server.tenants.databases import Subfolders
 from memoradb.server.transport import traffic
 from tests.server.bolt.values import EXPRESSIONS, comparison
 from tests.server.certificates import certify

@@ -11,12 +11,12 @@ import pytest
 from wsproto import ConnectionType, WSConnection, events
 
 from memoradb.core.errors import ArithmeticOverflow
-from memoradb.server import streaming
 from memoradb.server.bolt import framing, listener
 from memoradb.server.bolt.framing import MAGIC, chunked
 from memoradb.server.bolt.packing import Packer
 from memoradb.server.bolt.unpacking import unpack
-from memoradb.server.databases import Subfolders
+from memoradb.server.running import streaming
+from memoradb.server.tenants.databases import Subfolders
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.campaigns import seeds

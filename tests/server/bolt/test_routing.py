@@ -6,9 +6,9 @@ import neo4j
 import pytest
 
 from memoradb.core import errors
-from memoradb.server.attempts import COMMITTED, in_doubt, lost_transaction
 from memoradb.server.bolt.answers import code_of
 from memoradb.server.config import ServerConfig
+from memoradb.server.running.attempts import COMMITTED, in_doubt, lost_transaction
 from tests.server.certificates import certify
 from tests.server.fleet.servers import Servers
 from tests.server.served import LONG, serve

@@ -7,10 +7,10 @@ import sys
 import pytest
 
 from memoradb.core.errors import ConfigurationError, ProtocolError
+from memoradb.server.access.owner_token import ensure_token, token_path
 from memoradb.server.client import own_servers
 from memoradb.server.client.connections import dial
 from memoradb.server.client.own_servers import Listing, OwnerTokens
-from memoradb.server.owner_token import ensure_token, token_path
 
 
 @pytest.fixture(autouse=True)

@@ -9,7 +9,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.fleet.keys import Keys
 from memoradb.server.fleet.statements import offer_servers
-from memoradb.server.stored import StoredDatabases
+from memoradb.server.tenants.bucket_databases import StoredDatabases
 from tests.backup.sites import Store
 from tests.ports import free_port
 from tests.server.fleet.in_memory import MemoryGossip

@@ -7,7 +7,7 @@ import pytest
 
 from memoradb.bucket import disk
 from memoradb.core.clock import ManualClock
-from memoradb.server.metrics_help import HELP
+from memoradb.server.observing.metrics_help import HELP
 from tests.server.alerts import MANUAL, check, scraped
 from tests.server.fleet.servers import Servers
 from tests.waiting import eventually

@@ -4,8 +4,8 @@ import re
 from pathlib import Path
 
 import memoradb
-from memoradb.server.metrics import prometheus_text
-from memoradb.server.metrics_help import HELP
+from memoradb.server.observing.metrics import prometheus_text
+from memoradb.server.observing.metrics_help import HELP
 from tests.server.alerts import promtool
 from tests.server.served import Served, serve
 

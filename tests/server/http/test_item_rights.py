@@ -5,7 +5,7 @@ from itertools import permutations
 
 import pytest
 
-from memoradb.server.tokens import add_token
+from memoradb.server.access.tokens import add_token
 from tests.server.served import serve
 
 VECTOR = [1.0] * 128

@@ -14,7 +14,7 @@ from memoradb.memory.memory import OPERATIONS
 from memoradb.server.config import ServerConfig
 from memoradb.server.http.base import Handler
 from memoradb.server.http.openapi import describe
-from memoradb.server.metrics_help import HELP
+from memoradb.server.observing.metrics_help import HELP
 from tests.campaigns import seeds
 from tests.server.served import serve
 

@@ -11,6 +11,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.rng import SeededRandom
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.text.off_record import kept_out_by
+from memoradb.server.access.tokens import add_token
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.mcp import server_memory
@@ -18,7 +19,6 @@ from memoradb.server.mcp.arguments import as_meant
 from memoradb.server.mcp.catalogue import callable_tools
 from memoradb.server.mcp.forms import CLEAR, FORMS
 from memoradb.server.mcp.relay import TOOL_SETS, Client
-from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.server.served import Served
 

@@ -112,7 +112,7 @@ def write_waiting_for_the_disk(client):
         sync(*arguments)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("memoradb.server.short_statements.SHORT_NS", 10**12)
+        patch.setattr("memoradb.server.running.short_statements.SHORT_NS", 10**12)
         assert [ask(client, ADD), ask(client, ADD)] == [1, 2]
         patch.setattr(LogWriter, "_sync_file", slow_sync)
         client.socket.sendall(client.request(ADD))

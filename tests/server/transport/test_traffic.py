@@ -9,12 +9,12 @@ from http.client import HTTPConnection
 import pytest
 
 from memoradb.core.errors import QueryMemoryExceeded
-from memoradb.server import streaming
 from memoradb.server.formats.frames import encode_frame
 from memoradb.server.formats.messages import Hello, Run, to_frame
 from memoradb.server.http import listener
 from memoradb.server.mcp.large import attached
 from memoradb.server.mcp.lines import Lines
+from memoradb.server.running import streaming
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import Payload, bytes_in_flight
 from tests.server.mcp.messages import request

@@ -25,7 +25,7 @@ from memoradb.server.formats.messages import (
     decode_column,
     to_frame,
 )
-from memoradb.server.transactions import TRANSACTIONS_MAX
+from memoradb.server.running.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
 from memoradb.storage.log.writer import LogWriter
 from tests.server.served import LONG, Served, serve
@@ -267,7 +267,7 @@ def test_a_thousand_requests_behind_a_write_that_waits_for_the_disk_keep_their_o
         assert isinstance(done, Done) and done.id == rows.id
         return rows.id, decode_column(rows.columns[0], 1)[0]
 
-    monkeypatch.setattr("memoradb.server.short_statements.SHORT_NS", 10**12)
+    monkeypatch.setattr("memoradb.server.running.short_statements.SHORT_NS", 10**12)
     with serve(path=tmp_path) as served, Talk(served) as talk, Talk(served) as other:
         talk.send(Run(1, add), Run(2, read))
         assert [answer(talk), answer(talk)] == [(1, 1), (2, 1)]

@@ -339,7 +339,7 @@ def test_a_server_encrypts_each_new_database(tmp_path, monkeypatch):
 def test_a_reader_process_gets_the_data_key_from_its_server(tmp_path, monkeypatch):
     monkeypatch.setattr("memoradb.server.readers.pool.TRIAL_NS", 0)
     monkeypatch.setattr("memoradb.server.readers.reader.PATIENCE_SECONDS", 60)
-    monkeypatch.setattr("memoradb.server.short_statements.SHORT_NS", -1)
+    monkeypatch.setattr("memoradb.server.running.short_statements.SHORT_NS", -1)
     fill(tmp_path / "db", key=KEY)
     config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=0, grace_seconds=0, workers=1)
     with memoradb.open(tmp_path / "db", key=KEY) as db, running(db, config) as server:

@@ -16,9 +16,9 @@ from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.host.capture_scope import Scope
 from memoradb.exchange.report import Report
 from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
+from memoradb.server.access.token_file import token_in_environment
 from memoradb.server.client.assistant import Remote
 from memoradb.server.client.releases import check_server
-from memoradb.server.token_file import token_in_environment
 
 from .watching import stamp, stamps_in, watch_list
 
