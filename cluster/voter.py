@@ -44,7 +44,8 @@ from memoradb.storage.disk.vfs import Vfs
 from memoradb.storage.opening.past import Past
 from memoradb.storage.opening.replicated import Recovered, adopt, is_replaceable, recover, set_replaceable
 
-from . import words
+from . import engine_messages
+from .engine_messages import Word
 from .jobs import Job
 from .management.machine import Management
 from .roster import Membership, Roster
@@ -57,7 +58,6 @@ from .voting.loan import Loan
 from .voting.old_entries import OldEntries, entry_of
 from .voting.queued_log import QueuedLog
 from .voting.stall import Stall
-from .words import Word
 
 REST_TICKS: Final = 100
 """Time between rounds of housekeeping, and between attempts to hand over. A tick is 10 ms."""
@@ -148,7 +148,7 @@ class Voter:
         self._read_asked = (NOBODY, 0)
         """The leader that was asked for it, and when."""
 
-        self._grant: words.Lead | None = None
+        self._grant: engine_messages.Lead | None = None
         self._grants = 0
         self._is_pausing = False
         self._drafts: list[Entry] = []
@@ -158,7 +158,7 @@ class Voter:
         self._grace: tuple[int, int] | None = None
         """When the engine was first and last asked whether its transactions have ended."""
 
-        self._files: type[words.Thaw | words.Freeze | words.Frozen] | None = None
+        self._files: type[engine_messages.Thaw | engine_messages.Freeze | engine_messages.Frozen] | None = None
         """The latest word about the engine's right to write checkpoints."""
         self._checkpoints = (0, found.base.index)
         """The positions of the two newest checkpoints. A member behind both is sent a checkpoint."""
@@ -289,59 +289,59 @@ class Voter:
     def hear(self, said: Iterable[Word]) -> None:
         """Take words from the engine."""
         for word in said:
-            if isinstance(word, words.Hello):
+            if isinstance(word, engine_messages.Hello):
                 self.engine_gone()
                 self._feed = Feed(self.core, self._say, word.session, word.applied)
                 self._backfill.keeps_all, self._backfill.must_look = word.keeps_all, True
                 self._loan.end(is_rewriting=word.is_rewriting)
-                self._say(words.Welcome(word.session, self.core.log.applied))
+                self._say(engine_messages.Welcome(word.session, self.core.log.applied))
             elif self._feed is not None:
                 self._hear(word, self._feed)
 
     def _hear(self, word: Word, feed: Feed) -> None:
         match word:
-            case words.Propose():
+            case engine_messages.Propose():
                 if self._fits(word):
                     self._drafts += word.entries
-            case words.Pong():
+            case engine_messages.Pong():
                 feed.pong(word.is_disk_low)
-            case words.Progress():
+            case engine_messages.Progress():
                 feed.progress()
-            case words.Cramped():
+            case engine_messages.Cramped():
                 self._cramped_until = self.core.clock + CRAMPED_TICKS
-            case words.AskRead():
+            case engine_messages.AskRead():
                 self._read = word.number, b"%x %x %x" % (self._life, feed.session, word.number)
                 self._read_asked = (NOBODY, 0)
-            case words.Want():
+            case engine_messages.Want():
                 feed.wanted = max(feed.wanted, word.position)
-            case words.Paused():
+            case engine_messages.Paused():
                 self._propose()
                 if self._grant is not None and self._grant.grant == word.grant:
                     self._revoke()
-            case words.Loaded():
+            case engine_messages.Loaded():
                 feed.sent, feed.is_loading = word.applied, False
-            case words.Checkpointed():
+            case engine_messages.Checkpointed():
                 if word.position > self._checkpoints[1]:
                     self._checkpoints = self._checkpoints[1], word.position
                 self._horizon = max(self._horizon, word.horizon)
                 self._backfill.must_look = True
                 self._compact()
-            case words.EndSegment():
+            case engine_messages.EndSegment():
                 if self.core.log.snapshot is None:  # otherwise the log is about to be replaced
                     self._queue.queue(self.log.end_segment)
-            case words.Frozen():
-                self._files = words.Frozen
-            case words.Borrow():
+            case engine_messages.Frozen():
+                self._files = engine_messages.Frozen
+            case engine_messages.Borrow():
                 self._loan.ask(word)
-            case words.GiveBack():
+            case engine_messages.GiveBack():
                 self._loan.end()
-            case words.Describe():
+            case engine_messages.Describe():
                 self.management.condition = word.condition
-            case words.Manage():
+            case engine_messages.Manage():
                 self.management.submit(word.id, word.command)
-            case words.Compare():
+            case engine_messages.Compare():
                 self._comparison.begin(self._chance(1 << 62))
-            case words.Hashed():
+            case engine_messages.Hashed():
                 self._comparison.hashed(word)
             case _:
                 raise RemoteProtocolError(f"An engine cannot say {type(word).__name__}.")
@@ -350,7 +350,7 @@ class Voter:
         """End the engine's session. A leader hands over, unless another session begins."""
         self._feed = self._grant = self._grace = self._read = None
         self._drafts, self._told, self._leave_at = [], (), 0
-        if self._files is not words.Frozen:
+        if self._files is not engine_messages.Frozen:
             self._files = None
 
     def done(self, job: Job) -> None:
@@ -396,7 +396,7 @@ class Voter:
         core, member, feed = self.core, self.member, self._feed
         self._propose()
         is_needed = self._queue.is_lent or self._source.is_feeding(core.leader)
-        self._receiver.work(self._files is words.Frozen and not is_needed)
+        self._receiver.work(self._files is engine_messages.Frozen and not is_needed)
         self._loan.work(may_begin=not self._receiver.is_active)
         core.reluctance = self._reluctance()
         core.tick(0)
@@ -428,24 +428,24 @@ class Voter:
         status = (core.term, core.role.value, core.leader, self.membership, self.trouble)
         if status != self._told:
             self._told = status
-            self._say(words.Status(*status, core.log.applied))
+            self._say(engine_messages.Status(*status, core.log.applied))
         if self.management.has_news:
-            self._say(words.Managed(*self.management.news()))
+            self._say(engine_messages.Managed(*self.management.news()))
         for read in self.member.answers:
             if self._read is not None and read.context == self._read[1]:
-                self._say(words.ReadAt(self._read[0], read.index))
+                self._say(engine_messages.ReadAt(self._read[0], read.index))
                 self._read, feed.wanted = None, max(feed.wanted, read.index)
         feed.work()
         if self._receiver.is_active:
-            if self._files in (None, words.Thaw):
-                self._files = words.Freeze
-                self._say(words.Freeze())
-        elif self._files in (None, words.Frozen) and 0 < core.log.base_index <= feed.sent <= core.log.applied:
-            self._files = words.Thaw
-            self._say(words.Thaw())
+            if self._files in (None, engine_messages.Thaw):
+                self._files = engine_messages.Freeze
+                self._say(engine_messages.Freeze())
+        elif self._files in (None, engine_messages.Frozen) and 0 < core.log.base_index <= feed.sent <= core.log.applied:
+            self._files = engine_messages.Thaw
+            self._say(engine_messages.Thaw())
         if self._grant is None and self._may_grant(feed):
             self._grants += 1
-            self._grant, self._is_pausing = words.Lead(self._grants, core.term, feed.sent), False
+            self._grant, self._is_pausing = engine_messages.Lead(self._grants, core.term, feed.sent), False
             self._say(self._grant)
 
     def _ask_read(self, context: bytes) -> None:
@@ -473,7 +473,7 @@ class Voter:
             return False
         return feed.is_applying and feed.confirmed < grant.index == self.core.log.last_index
 
-    def _fits(self, word: words.Propose) -> bool:
+    def _fits(self, word: engine_messages.Propose) -> bool:
         """Return whether a proposal was made under the current grant, for the next index."""
         following = self.core.log.last_index + len(self._drafts) + 1
         return self._grant is not None and (word.grant, word.entries[0].index) == (self._grant.grant, following)
@@ -494,7 +494,7 @@ class Voter:
     def _pause(self) -> None:
         if self._grant is not None and not self._is_pausing:
             self._is_pausing = True
-            self._say(words.Pause(self._grant.grant))
+            self._say(engine_messages.Pause(self._grant.grant))
 
     def _revoke(self) -> None:
         self._pause()
@@ -508,7 +508,7 @@ class Voter:
             return False
         if asked < now:
             self._grace = since, now
-            self._say(words.Pause(self._grant.grant, can_wait=True))
+            self._say(engine_messages.Pause(self._grant.grant, can_wait=True))
         return True
 
     def _steer(self) -> None:

@@ -6,7 +6,7 @@ Writers meet in two ways:
   (``storage.transactions.preemptible``). If that writer invalidates its work, its token raises Cancelled
   (``Statement.check``) or its commit fails, and it runs again.
 - **Turns.** Once an explicit transaction has lost a conflict over an element, its writers queue up
-  (``storage.transactions.turns``). A statement learns only from its writes that it belongs in a queue. It then takes
+  (``storage.transactions.writer_queue``). A statement learns only from its writes that it belongs in a queue. It then takes
   them back, waits for its turn, and runs again. In a transaction only the first statement can do so, since the client
   has seen nothing yet, and only if the transaction is serializable.
 
@@ -32,7 +32,7 @@ from memoradb.core.origin import Origin
 from memoradb.storage.overlay.indexes import checking_uniqueness
 from memoradb.storage.transactions.contender import Contender, written_by
 from memoradb.storage.transactions.transaction import ExplicitTransaction, Transaction
-from memoradb.storage.transactions.turns import Turn
+from memoradb.storage.transactions.writer_queue import Turn
 
 from .compiled.tier import Engines
 from .optimize.draft_budget import DraftStopped

@@ -81,7 +81,7 @@ QUEUES = {
 PLAIN_SEMAPHORES = {
     "cluster/member.py": "refuses instead of waiting",
     "memory/embed/questions.py": "refuses instead of waiting",
-    "sharing/door.py": "only one thread waits",
+    "sharing/listener.py": "only one thread waits",
     "core/concurrency/queueing.py": "has a queue in front",
 }
 

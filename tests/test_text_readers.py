@@ -296,7 +296,7 @@ OWN_DECODING = re.compile(
 MAY_DECODE = {
     "core/text/text_files.py": "the one place",
     "cli/text_input.py": "passes standard input to it",
-    "bulk/files/blocks.py": "passes UTF-8 on without decoding it",
+    "bulk/files/text_blocks.py": "passes UTF-8 on without decoding it",
     "exchange/formats/mail.py": "a reader cannot save a mail again, so it has its own rule",
     "exchange/origin.py": "finds what earlier releases stored",
     "cli/shell.py": "a terminal",

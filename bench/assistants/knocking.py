@@ -6,7 +6,7 @@ from contextlib import closing
 from typing import Final
 
 from memoradb.server.hook import RECEIPT
-from memoradb.sharing.knock import Receipt, knock
+from memoradb.sharing.quick_client import Receipt, knock
 
 SECONDS: Final = 60
 

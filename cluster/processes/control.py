@@ -7,10 +7,10 @@ from typing import Final, TypeAlias
 import msgspec
 from msgspec import Struct
 
+from ..engine_messages import Word
 from ..peers.connection import Hello
 from ..peers.frames import Inbox
 from ..peers.network import PeerState
-from ..words import Word
 
 VOTER_LOCK: Final = "voter.lock"
 """The file whose lock keeps a second voter off the log."""

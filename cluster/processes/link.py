@@ -20,10 +20,10 @@ from memoradb.core.errors import ConsensusError, MemoraDBError
 from memoradb.server.formats.answers import remote_error
 from memoradb.server.peers.addresses import PREAMBLE_BYTES, Purpose
 
+from ..engine_messages import Word
 from ..peers.frames import CONTROL, MESSAGE, Outbox
 from ..peers.stream import READ_BYTES
 from ..replica import Replica
-from ..words import Word
 from .control import Control, Failed, Launch, Logged, Vitals, encode, link_inbox
 
 RESTART_SECONDS: Final = 2.0

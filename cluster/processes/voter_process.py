@@ -24,13 +24,13 @@ from memoradb.server.peers.addresses import Purpose
 from memoradb.server.peers.tls import Credentials
 from memoradb.storage.disk.vfs import RealVfs
 
+from ..engine_messages import Word
 from ..jobs import Job, Lane
 from ..peers.frames import CONTROL, MESSAGE
 from ..peers.loop import Loop, Worker
 from ..peers.network import Network
 from ..peers.stream import Stream
 from ..voter import Voter
-from ..words import Word
 from .control import HANDOVER_SECONDS, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
 from .locks import lock_log
 from .pace import HEARTBEAT_SECONDS, TICK_SECONDS, Pace

@@ -13,7 +13,7 @@ from typing import Final
 from memoradb.consensus.codec import StateHash
 from memoradb.consensus.member import Member
 
-from ..words import Hashed, Hashes, Word
+from ..engine_messages import Hashed, Hashes, Word
 
 PATIENCE_TICKS: Final = 200
 """Time to wait for the other members, beyond twice the time that this one took."""

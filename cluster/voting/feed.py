@@ -13,7 +13,7 @@ from memoradb.consensus.raft.log import size_of
 from memoradb.consensus.raft.messages import Entry, EntryKind
 from memoradb.consensus.raft.ready import Role
 
-from ..words import Apply, Load, Ping, Word
+from ..engine_messages import Apply, Load, Ping, Word
 from .old_entries import BATCH_ENTRIES
 
 GATHER_TICKS: Final = 5

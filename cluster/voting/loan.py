@@ -11,8 +11,8 @@ from memoradb.storage.log.place import LogPlace
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.opening.past import Past
 
+from ..engine_messages import Borrow, Lent, Word
 from ..jobs import Job, Lane
-from ..words import Borrow, Lent, Word
 from .backfill import Backfill, BackfillSource
 from .queued_log import QueuedLog
 

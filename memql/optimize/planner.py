@@ -16,8 +16,8 @@ from ..compiled.tier import SWITCH, Tier, is_point
 from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..exec.runtime.context import Context
+from ..exec.runtime.disjoint_rows import holds_elements
 from ..exec.runtime.operator import Operator
-from ..exec.runtime.turns import holds_elements
 from ..plan.assumptions import Assumption
 from ..plan.definitions import Definitions
 from ..plan.logical import LogicalPlan

@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import MemoraDBError
-from memoradb.storage.transactions.turns import WAITERS_MAX
 from memoradb.storage.transactions.writer_lock import WriterLock
+from memoradb.storage.transactions.writer_queue import WAITERS_MAX
 
 from .disk_waits import Pending, Syncer
 from .scheduler import LEASE_NS, LONG_NS, Scheduler, Task

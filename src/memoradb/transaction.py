@@ -20,7 +20,7 @@ from memoradb.memory.attribute import HasMemory
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 
 from .backend import Backend, Interrupts, Settings, options_of
-from .blocks import OPEN_BLOCKS, Block, ended_block, inherited_block, innermost_block, watched_exit
+from .enclosing_transaction import OPEN_BLOCKS, Block, ended_block, inherited_block, innermost_block, watched_exit
 from .result import Result, reported
 from .savepoint import Savepoint
 

@@ -3,6 +3,7 @@
 Start with ``transaction``. A commit takes the ``writer_lock``, passes ``validation`` and the ``disk_space`` check, and
 gets its log position from the ``sequencer``. ``gil_handoff`` keeps a busy writer from starving other threads.
 ``preemptible`` keeps a long auto-commit statement, and ``new_indexes`` an index build, from blocking other writers.
-After a conflict, writers take ``turns``: ``contention`` knows where, and each transaction's ``contender`` when.
+After a conflict, writers take turns in a ``writer_queue``: ``contention`` knows where, and each transaction's
+``contender`` when.
 On a server, a commit also passes the ``size_quota``.
 """

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable
 from ..overlay import Overlay
 from ..view import Counters
 from .contention import BLIND_TURNS, Contention, Elements, elements_of
-from .turns import Turn
+from .writer_queue import Turn
 
 
 def written_by(overlay: Overlay) -> Elements:

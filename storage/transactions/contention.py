@@ -1,4 +1,4 @@
-"""Remember recent conflicts, to decide which writers take turns in which queue (see ``turns``).
+"""Remember recent conflicts, to decide which writers take turns in which queue (see ``writer_queue``).
 
 The elements that two transactions conflicted on are *contended*, and have a queue. So writers of one node meet whatever
 their statements and parameters are, and writers of other nodes do not wait. Elements that are written together come to
@@ -22,7 +22,7 @@ from memoradb.core.concurrency.locks import SectionLock
 from memoradb.core.spaces import Spaces
 
 from ..view import Element
-from .turns import LEASE_SECONDS, Turn, TurnQueue
+from .writer_queue import LEASE_SECONDS, Turn, TurnQueue
 
 Elements: TypeAlias = frozenset[tuple[Element, int]]
 """Elements, each as its kind and slot."""

@@ -43,8 +43,8 @@ from ..overlay.recorder import Recorder
 from ..store.snapshot import Snapshot
 from ..view import Counters, GraphWriter
 from .contender import Contender
-from .turns import Turn
 from .validation import check_commit
+from .writer_queue import Turn
 
 if TYPE_CHECKING:
     from ..engine import Engine

@@ -14,7 +14,7 @@ from memoradb.core.host.hook_folder import HookFolder
 from memoradb.memory.operations import remind
 from memoradb.server.hook import RECEIPT, delivery
 from memoradb.server.hook.events import parse
-from memoradb.sharing.knock import Receipt, knock
+from memoradb.sharing.quick_client import Receipt, knock
 
 RULE, OTHER, TEA = "Answer in short sentences", "Write the test first", "Ada likes tea."
 START = {"hook_event_name": "SessionStart"}

@@ -19,8 +19,8 @@ from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse, value_at
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
-from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
+from memoradb.sharing.quick_client import knock
 from tests.assistants.captures import await_captures
 from tests.assistants.prompts import ASKED, CLAUDE, FACT, captured, transcript
 from tests.cli.command import memoradb as cli
@@ -224,7 +224,7 @@ def test_the_process_imports_no_slow_module(store, database):
     patient = "import runpy, sys; from memoradb.assistants.hook import command; command.LATE_SECONDS = 60; "
     patient += "del sys.argv[1:3]; runpy.run_module('memoradb', run_name='__main__')"
     printed = run_process(store, CLAUDE, python=["-X", "importtime", "-c", patient]).partition("| site\n")[2].split()
-    assert "memoradb.sharing.knock" in printed and not {"typing", "re", "json", "socket", "click"} & set(printed)
+    assert "memoradb.sharing.quick_client" in printed and not {"typing", "re", "json", "socket", "click"} & set(printed)
     assert "memoradb.core.atomic_write" not in printed
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from tests.cli.command import memoradb
 
 
@@ -34,7 +34,7 @@ def test_csv_with_bad_rows_left_out_and_said(files):
 
 
 def test_no_row_is_left_out_unless_that_is_allowed(files, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 8)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 8)
     for options in ((), ("--bad-rows", files / "bad.csv"), ("--bad-tolerance", "1")):
         found = load(files, *options)
         assert found.exit_code == 1 and "2 rows are bad" in str(found.exception)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from memoradb.cluster import words
+from memoradb.cluster import engine_messages
 from memoradb.cluster.jobs import Lane
 from memoradb.cluster.roster import Membership
 from memoradb.cluster.voter import GRACE_TICKS, REST_TICKS
@@ -139,7 +139,7 @@ def test_a_new_engine_ignores_what_was_said_to_the_old_one(group: Replicas) -> N
     group.write(1, 2)
     group.wait(5)
     group.elect(2)
-    assert any(isinstance(word, words.Lead) for word in group[2].voter.words)
+    assert any(isinstance(word, engine_messages.Lead) for word in group[2].voter.words)
     group[2].start_engine()
     group[2].is_stalled = False
     assert not group[2].replica.ready.done()
@@ -215,7 +215,7 @@ def test_a_slow_engine_is_sent_little_and_then_fed_from_the_disk(monkeypatch: py
     for value in range(60):
         assert group.write(1, value).result(0)
         group.wait(1)
-    assert sum(len(word.entries) for word in group[2].voter.words if isinstance(word, words.Apply)) < 10
+    assert sum(len(word.entries) for word in group[2].voter.words if isinstance(word, engine_messages.Apply)) < 10
     assert len(group[2].voter.core.log._entries) < 20
     group.cut, group[2].is_stalled = set(), False
     group.wait(40)
@@ -401,7 +401,7 @@ def test_a_write_that_fits_nowhere_goes_round_only_once(group: Replicas) -> None
     leaders = []
     for _ in range(4):
         leaders += group.leaders()
-        group[leaders[-1]].replica.manage(words.Cramped())
+        group[leaders[-1]].replica.manage(engine_messages.Cramped())
         group.wait(20)
     assert sorted(leaders[:3]) == [1, 2, 3] and leaders[2] == leaders[3]
 

@@ -10,7 +10,7 @@ import pytest
 import memoradb
 
 PACKAGE = Path(memoradb.__file__).parent
-WITHOUT_IMPORTS = {"assistants/hook/command.py", "sharing/knock.py"}
+WITHOUT_IMPORTS = {"assistants/hook/command.py", "sharing/quick_client.py"}
 """The hook's own process runs no program's code, and has no time to import ``typing``, as ``core.clock`` does."""
 
 DIRECT_USE = re.compile(r"(?<!`)\btime\.monotonic|from time import .*\bmonotonic")

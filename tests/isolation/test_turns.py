@@ -9,7 +9,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import Cancelled, DeadlineExceeded, WriteConflict
 from memoradb.memql.options import Options
-from memoradb.storage.transactions import turns
+from memoradb.storage.transactions import writer_queue
 from memoradb.storage.transactions.contention import RECENT_NS
 from tests.isolation.together import together
 from tests.server.served import serve
@@ -24,7 +24,7 @@ READ = "MATCH (c:C {id: 0}) RETURN c.n"
 def leases(monkeypatch):
     """The clock of leases and waits, which stands still."""
     clock = ManualClock()
-    monkeypatch.setattr(turns, "monotonic", lambda: clock.monotonic_ns() / 1e9)
+    monkeypatch.setattr(writer_queue, "monotonic", lambda: clock.monotonic_ns() / 1e9)
     return clock
 
 
@@ -162,7 +162,7 @@ def test_clients_of_a_server_need_no_retry(way, tmp_path):
 
 
 def test_a_full_queue_refuses_retryably_and_a_disconnect_passes_the_turn_on(pool, monkeypatch):
-    monkeypatch.setattr(turns, "WAITERS_MAX", 1)
+    monkeypatch.setattr(writer_queue, "WAITERS_MAX", 1)
     with serve() as served, connect(served.wire_url) as second, connect(served.http_url) as third:
         contend(served.database)
         with connect(served.wire_url) as first:
@@ -175,7 +175,7 @@ def test_a_full_queue_refuses_retryably_and_a_disconnect_passes_the_turn_on(pool
 
 
 def test_only_auto_commit_statements_share_a_turn():
-    queue = turns.TurnQueue(0, set())
-    assert turns.Turn(queue, None, is_auto_commit=True).try_acquire()
-    assert turns.Turn(queue, None, is_auto_commit=True).try_acquire()
-    assert not turns.Turn(queue, None).try_acquire()
+    queue = writer_queue.TurnQueue(0, set())
+    assert writer_queue.Turn(queue, None, is_auto_commit=True).try_acquire()
+    assert writer_queue.Turn(queue, None, is_auto_commit=True).try_acquire()
+    assert not writer_queue.Turn(queue, None).try_acquire()

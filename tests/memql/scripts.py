@@ -20,7 +20,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.database import open_here
 from memoradb.memql.functions.registry import FunctionDefinition
 from memoradb.memql.types import Type
-from memoradb.storage.transactions import turns, writer_lock
+from memoradb.storage.transactions import writer_lock, writer_queue
 from tests.waiting import eventually
 
 
@@ -80,14 +80,14 @@ class Script:
         self._clients = {}
         self._checks = Counter()
         """How often each thread has looked at its turn."""
-        check_seconds = turns.Turn._check_seconds
+        check_seconds = writer_queue.Turn._check_seconds
 
         def counted(turn):
             self._checks[threading.get_ident()] += 1
             return check_seconds(turn) / 100
 
-        monkeypatch.setattr(turns.Turn, "_check_seconds", counted)
-        monkeypatch.setattr(turns, "monotonic", lambda: 1 + self._clock.monotonic_ns() / 1e9)
+        monkeypatch.setattr(writer_queue.Turn, "_check_seconds", counted)
+        monkeypatch.setattr(writer_queue, "monotonic", lambda: 1 + self._clock.monotonic_ns() / 1e9)
         monkeypatch.setattr(writer_lock, "SLICE_SECONDS", 0.001)
         pause = FunctionDefinition("test.pause", (Type.ANY,), 1, False, Type.ANY, False, self._pause, volatile=True)
         self._db.query_engine.functions.register(pause)

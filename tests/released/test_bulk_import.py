@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.core.errors import ConfigurationError
 from tests.bulk.graph_content import content
@@ -70,7 +70,7 @@ def test_a_saved_plan_gives_the_graph_that_the_release_made(form):
 @pytest.mark.parametrize("form", ["csv", "jsonl", "parquet", "database"])
 @pytest.mark.parametrize("links", [LIVES, f"{LIVES}, {REPORTS}"], ids=["one link", "two links"])
 def test_an_unfinished_import_is_resumed_or_refused(monkeypatch, form, links):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 300)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 300)
     monkeypatch.setattr(tables, "PART_ROWS", 17)
     monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 17)
     write_plan(form, f"{NODES}foreign_keys = [{links}]", people=PEOPLE, cities=CITIES)

@@ -28,8 +28,8 @@ TOO_OLD = r"it is MemoraDB 0\.8\.0, but this one \(.*\) needs .* or later"
 MEETINGS = {
     "core/version.py",
     "sharing/call.py",
-    "sharing/door.py",
-    "sharing/knock.py",
+    "sharing/listener.py",
+    "sharing/quick_client.py",
     "assistants/hook/background.py",
     "assistants/hook/late.py",
     "server/client/releases.py",

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.core.errors import ArgumentError, ConfigurationError, ForeignDirectory, OutcomeUnknown
 from memoradb.sample import python_library
 from memoradb.server.wire.calls import Calling
@@ -72,7 +72,7 @@ def test_the_work_stops_when_either_side_leaves(held, monkeypatch, error):
 
 
 def test_an_import_goes_on_when_its_holder_ends(held, tmp_path, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 20)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 20)
     (tmp_path / "t.csv").write_text("town\n" + "Lund\n" * 200)
     bulk.run(held.path, "import_csv", {"nodes": {"T": tmp_path / "t.csv"}}, lambda *_: held.close())
     with package.open(held.path) as db:

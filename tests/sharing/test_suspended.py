@@ -17,8 +17,8 @@ import memoradb
 from memoradb.core.errors import DatabaseLocked, OutcomeUnknown
 from memoradb.sharing import bulk, call
 from memoradb.sharing.attach import attach
-from memoradb.sharing.door import BACKLOG, LOOPBACK
 from memoradb.sharing.holder import holder_of
+from memoradb.sharing.listener import BACKLOG, LOOPBACK
 from tests.cli.assistant import Assistant
 from tests.end_to_end.processes import Ports, running, served
 

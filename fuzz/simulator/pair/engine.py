@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from memoradb.cluster.engine_messages import Hashes
 from memoradb.cluster.replica import Replica
-from memoradb.cluster.words import Hashes
 from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull, DuplicateRequest, ProposalDropped
 from memoradb.core.numeric.arrays import slots_of

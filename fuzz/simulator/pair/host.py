@@ -9,6 +9,7 @@ from functools import partial
 from itertools import chain, count
 from typing import TYPE_CHECKING, Final
 
+from memoradb.cluster.engine_messages import Apply, Hello, Ping, Pong, Word
 from memoradb.cluster.founding import found
 from memoradb.cluster.jobs import Job, Lane
 from memoradb.cluster.management.status import Condition
@@ -16,7 +17,6 @@ from memoradb.cluster.replica import PROGRESS_NS, Replica
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.cluster.voter import Voter
 from memoradb.cluster.voting.feed import BEHIND_TICKS
-from memoradb.cluster.words import Apply, Hello, Ping, Pong, Word
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.member import Member
 from memoradb.consensus.raft.core import NEVER

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from memoradb.cluster.words import Word
+from memoradb.cluster.engine_messages import Word
 
 from ..schedule import Schedule
 

@@ -21,10 +21,10 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.calls import Callee, Table
 from ..runtime.context import Context, batch_bytes
+from ..runtime.disjoint_rows import columns_with_elements, single_rows
 from ..runtime.lookahead import Lookahead, LooksAhead, Step
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
-from ..runtime.turns import columns_with_elements, single_rows
 
 CALLS_MAX: Final = 4_096
 """The number of calls that are made together, between two checks for cancellation."""

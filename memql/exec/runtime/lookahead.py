@@ -20,8 +20,8 @@ from ...kernels.compile import compile_expression
 from ...plan.expr import Call, Expr, Literal, MapOf, Property, Subquery, Variable, children, free_variables
 from ...plan.nodes import SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from .context import Context
+from .disjoint_rows import holds_elements
 from .operator import Operator, argument_frame
-from .turns import holds_elements
 
 _ANY: Final = object()
 """In a set of property keys: any property or label."""

@@ -24,11 +24,11 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
+from ..runtime.disjoint_rows import columns_with_elements, single_rows
 from ..runtime.lookahead import Lookahead, inner_lookahead, is_repeatable
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import unweighted
-from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
 from .independence import Independence, RunRows, Speculator, run_alone
 from .output_slices import OutputSlices

@@ -14,8 +14,8 @@ from memoradb.core.columnar.columns import IntArray
 
 from ...kernels.grouping import group_rows
 from ..runtime.context import Context
+from ..runtime.disjoint_rows import columns_with_elements, single_rows
 from ..runtime.operator import Operator
-from ..runtime.turns import columns_with_elements, single_rows
 
 RunRows: TypeAlias = Callable[[Batch], Iterable[Batch]]
 """Runs an inner plan once for some outer rows, and returns the output of its clause."""

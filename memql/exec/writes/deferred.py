@@ -24,7 +24,7 @@ from ...kernels.compile import Evaluator
 from ...plan.expr import Literal, MapOf, Variable
 from ...plan.nodes import SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ..runtime.context import Context
-from ..runtime.turns import holds_elements, mixed_turns
+from ..runtime.disjoint_rows import holds_elements, mixed_turns
 from .maps import as_maps, by_key
 from .update import WRITE_ROWS, Effect, apply_items, by_element, in_pieces, update_turns
 

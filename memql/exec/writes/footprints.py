@@ -32,6 +32,7 @@ from ...kernels.compile import compile_expression
 from ...plan.expr import Expr, Literal, MapOf
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ..runtime.context import Context
+from ..runtime.disjoint_rows import columns_with_elements
 from ..runtime.operator import Frame, Operator
 from ..runtime.reads import (
     Connection,
@@ -46,7 +47,6 @@ from ..runtime.reads import (
     declared_reads,
 )
 from ..runtime.traversal import element_slots, with_nodes
-from ..runtime.turns import columns_with_elements
 from ..scans.index_lookup import spread
 from .merge_keys import hashable, zipped
 from .update import end_slots, gather_elements

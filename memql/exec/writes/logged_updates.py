@@ -22,8 +22,8 @@ from memoradb.core.values import Value
 from ...kernels.compile import Evaluator
 from ..rows.union import Union
 from ..runtime.context import Context, batch_bytes
+from ..runtime.disjoint_rows import columns_with_elements, occurrences
 from ..runtime.operator import Operator
-from ..runtime.turns import columns_with_elements, occurrences
 from ..runtime.write_log import WriteLog
 from ..subqueries.apply import Apply, Foreach
 from ..subqueries.independence import OrderMatters, RunRows

@@ -24,10 +24,10 @@ from ...plan.expr import Expr, MapOf, Property, Variable
 from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
 from ..runtime.context import Context
+from ..runtime.disjoint_rows import columns_with_elements, single_rows
 from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import element_slots
-from ..runtime.turns import columns_with_elements, single_rows
 from ..runtime.write_log import log_of
 from .merge_keys import KeyColumns, KeyWrites, Place, first_missing, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of

@@ -1,7 +1,7 @@
 """CREATE, SET, REMOVE and DELETE, which write to the transaction's overlay.
 
 Writes are applied a column at a time. If a clause reads what it writes, rows that share an element take
-``turns``. Weights are expanded first, so a row of weight two is updated twice.
+``disjoint_rows``. Weights are expanded first, so a row of weight two is updated twice.
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ from ...plan.expr import Expr, Literal, MapOf, Variable
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ...plan.printer import show, show_labels, show_variable
 from ..runtime.context import Context
+from ..runtime.disjoint_rows import columns_with_elements, single_rows, turns
 from ..runtime.lookahead import Lookahead, LooksAhead, Step, step_of
 from ..runtime.operator import Frame, Operator
 from ..runtime.reads import ONLY_ITS_ROWS, Reads
 from ..runtime.traversal import element_slots, unweighted
-from ..runtime.turns import columns_with_elements, single_rows, turns
 from ..runtime.write_log import log_of
 from .dynamic import by_names
 from .maps import add_properties, as_maps, replace_properties

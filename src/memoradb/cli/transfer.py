@@ -337,8 +337,8 @@ def _call_for_files(
 
 def _without_descriptions(files: list[str]) -> list[str]:
     """Leave out the JSON and XML files beside CSV or Parquet that describe these, such as ``datapackage.json``."""
-    from memoradb.bulk.files.blocks import peek
     from memoradb.bulk.files.file_groups import ending_of
+    from memoradb.bulk.files.text_blocks import peek
 
     def is_description(file: str) -> bool:
         if ending_of(file) not in (".json", ".xml"):

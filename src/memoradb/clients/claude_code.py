@@ -10,10 +10,10 @@ from typing import Any, Final
 
 from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
-from .reading.blocks import without_app_instructions
 from .reading.calls import Answer, Call, form_answer
 from .reading.loader import Loader, start_of
 from .reading.past import text_in
+from .reading.prompt_tags import without_app_instructions
 from .reading.reader import SWITCHED_OFF, Reader
 from .reading.records import as_parts, joined_text, json_object, list_at, mapping_of, text_at, value_at
 from .setup import NAME

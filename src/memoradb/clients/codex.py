@@ -11,9 +11,9 @@ from memoradb.core.host.own_store import OFF_VARIABLE
 
 from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
-from .reading.blocks import is_block, without_app_instructions
 from .reading.calls import CALL_TYPES, Answer, Call, form_answer
 from .reading.loader import Loader, start_of
+from .reading.prompt_tags import is_block, without_app_instructions
 from .reading.reader import SWITCHED_OFF, Reader, Setting
 from .reading.records import joined_text, json_object, list_at, mapping_of, text_at, text_of, value_at
 from .setup import NAME, scripts

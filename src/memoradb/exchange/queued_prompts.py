@@ -10,7 +10,7 @@ import re
 from collections import deque
 from typing import Any, Final
 
-from memoradb.clients.reading.blocks import begins_with_block
+from memoradb.clients.reading.prompt_tags import begins_with_block
 from memoradb.clients.reading.records import joined_text, json_object
 from memoradb.memory.text.redacting import has_private
 

@@ -16,8 +16,8 @@ from typing import Any, Final, NamedTuple
 from msgspec import Struct, field
 
 from memoradb.clients.gemini import ACKNOWLEDGEMENT
-from memoradb.clients.reading.blocks import is_block
 from memoradb.clients.reading.calls import Answer, Call
+from memoradb.clients.reading.prompt_tags import is_block
 from memoradb.clients.reading.reader import Reader, RecordKind
 from memoradb.clients.reading.records import (
     as_parts,

@@ -10,7 +10,7 @@ import re
 from typing import Final, NamedTuple
 
 from memoradb.clients.declaration import Additions
-from memoradb.clients.reading.blocks import end_of_blocks, is_block, unwrapped, without_last_blocks
+from memoradb.clients.reading.prompt_tags import end_of_blocks, is_block, unwrapped, without_last_blocks
 from memoradb.clients.registry import assistant_named
 from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
 from memoradb.memory.text.redacting import has_private, without_private

@@ -7,8 +7,9 @@ any joiner can take over.
 Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``, which opens or joins for any protocol.
 ``handles`` lets the callers of ``open`` in one process share the result.
 
-- Holder side: ``claim`` takes the lock, ``door`` accepts connections, ``host`` serves them, ``ready`` preloads modules.
-- Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``knock`` is for hooks.
+- Holder side: ``claim`` takes the lock, ``listener`` accepts connections, ``host`` serves them, ``ready`` preloads
+  modules.
+- Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``quick_client`` is for hooks.
   ``members`` waits for a cluster's member, which no joiner may replace.
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
   ``upgrade`` notices that the package was replaced.

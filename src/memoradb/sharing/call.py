@@ -13,10 +13,10 @@ from memoradb.core.concurrency.forks import keep_from_children
 from memoradb.core.concurrency.signals import is_from_handler
 from memoradb.core.version import __version__, peer_problem
 
-from .door import GREETING_SECONDS, LOOPBACK
 from .greeting import NONCE_BYTES, TICK_SECONDS, Stranger, answer, converse, join
 from .holder import DOOR, Holder
-from .knock import is_stopped
+from .listener import GREETING_SECONDS, LOOPBACK
+from .quick_client import is_stopped
 
 if TYPE_CHECKING:
     from memoradb.core.errors import OutcomeUnknown

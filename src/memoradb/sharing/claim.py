@@ -11,7 +11,7 @@ from typing import Final
 
 from memoradb.storage.disk.vfs import Lock, RealVfs
 
-from .door import Door
+from .listener import Door
 
 IDENTITY: Final = "memoradb.json"
 """The file that marks a directory as a database."""

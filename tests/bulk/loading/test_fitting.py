@@ -100,7 +100,7 @@ def test_a_read_only_directory_is_reported_as_such(tmp_path, files, limit) -> No
 
 
 def test_keys_that_cannot_fit_name_a_limit_that_suffices(tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 200_000)
+    monkeypatch.setattr("memoradb.bulk.files.text_blocks.BLOCK_BYTES", 200_000)
     nodes = tmp_path / "n.csv"
     nodes.write_text(":ID\n" + "".join(f"k{i:0200}\n" for i in range(8_000)))
     with memoradb.open(tmp_path / "db", memory_limit=TIGHT) as db:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.core.errors import ArgumentError, ConstraintError
 
 
@@ -12,7 +12,7 @@ def rows(path, text):
 
 
 def test_a_constraint_of_the_graph_ends_the_import_and_can_be_mended(db, tmp_path, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 20)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 20)
     db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.name IS UNIQUE")
     db.execute("CREATE (:P {name: 'n7'})")
     path = rows(tmp_path / "n.csv", ":ID,name\n" + "".join(f"{i},n{i}\n" for i in range(12)))

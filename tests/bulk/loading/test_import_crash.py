@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.import_options import ImportOptions
 from memoradb.bulk.loading.engine_graph import EngineGraph
 from memoradb.bulk.loading.following import Following
@@ -33,7 +33,7 @@ CRASHES_APART = 3
 
 @pytest.fixture
 def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 40)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 40)
     nodes, edges = tmp_path / "n.csv", tmp_path / "r.csv"
     nodes.write_text(":ID,x:int,:LABEL\n" + "".join(f"n{i},{i},{'AB'[i % 2]}\n" for i in range(ROWS)))
     edges.write_text(":START_ID,:END_ID,:TYPE\n" + "".join(f"n{i},n{i * 5 % (ROWS + 1)},R\n" for i in range(ROWS)))

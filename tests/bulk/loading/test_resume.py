@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.bulk.sources import graphml
 from memoradb.core.errors import ConfigurationError, TooManyBadRows
@@ -42,7 +42,7 @@ def stopping_after(parts: int) -> Callable[[str, float], None]:
 
 @pytest.fixture
 def small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 100)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 100)
     monkeypatch.setattr(tables, "PART_ROWS", 7)
     monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 7)
     monkeypatch.setattr(graphml, "PART_ELEMENTS", 7)

@@ -9,7 +9,7 @@ from itertools import count
 import pytest
 
 import memoradb
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.loading import fitting
 from memoradb.bulk.loading.ledger import Ledger
 from memoradb.bulk.mapping import plan_file
@@ -34,7 +34,7 @@ def form(request):
 
 @pytest.fixture
 def small_parts(monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 700)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 700)
     monkeypatch.setattr(tables, "PART_ROWS", 17)
     monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 23)
 
@@ -383,7 +383,7 @@ def test_a_saved_plan_keeps_what_its_entries_say(form):
 
 def test_an_interrupted_import_is_resumed_under_another_memory_limit(monkeypatch):
     monkeypatch.setattr(fitting, "FREE_BYTES_MIN", 50_000)
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 400_000)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 400_000)
     rows = [row | {"name": row["name"] and row["name"][-1] * 900, "role": "any"} for row in credits(2_000)]
     plan = write_plan("csv", CREDITS, credits=rows)
     with memoradb.open(None) as db:

@@ -151,7 +151,7 @@ def test_the_one_shared_value_may_come_last(db, load):
 
 @pytest.mark.parametrize("parts", range(1, 7))
 def test_an_interrupted_edge_list_resumes_without_doubling(db, monkeypatch, parts):
-    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 16)
+    monkeypatch.setattr("memoradb.bulk.files.text_blocks.BLOCK_BYTES", 16)
     monkeypatch.setattr("memoradb.bulk.readers.arrow.tables.PART_ROWS", 3)
     chain = [(f"n{number}", f"n{number + 1}") for number in range(9)]
     path, reports = saved("source,target\n" + "".join(f"{a},{b}\n" for a, b in chain)), []

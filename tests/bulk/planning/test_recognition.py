@@ -103,7 +103,7 @@ def test_a_table_without_a_unique_column_is_linked_by_its_rows(db, load):
 
 
 def test_bad_rows_do_not_shift_the_rows_that_are_linked(db, tmp_path, reader, monkeypatch):
-    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 40)
+    monkeypatch.setattr("memoradb.bulk.files.text_blocks.BLOCK_BYTES", 40)
     (tmp_path / "people.csv").write_text(PEOPLE)
     (tmp_path / "tips.csv").write_text("to,name,sum:int\n" + "1,x,many\n\n2,Bo,1\n1,2,3,4\n3,Cy,2\n" * 5)
     db.import_csv(tmp_path, foreign_keys="TO=Tips.to:People", key="Tips=:ROW", bad_tolerance=20)

@@ -5,7 +5,7 @@ from itertools import chain
 
 import pytest
 
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.readers.arrow import tables
 from memoradb.bulk.readers.documents import DocumentReader
 from memoradb.bulk.readers.table import Expectation, Form, Scan, Wanted
@@ -21,7 +21,7 @@ SELECTION = {ID: Wanted(Form.IDS, "id"), NAME: Wanted(Form.VALUES, "name"), KIND
 @pytest.fixture
 def resources(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 500)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 500)
     monkeypatch.setattr(tables, "PART_ROWS", 17)
     with ExitStack() as stack:
         yield stack

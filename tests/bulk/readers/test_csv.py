@@ -13,7 +13,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.readers.csv import reader as csv
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, TooManyBadRows
@@ -189,7 +189,7 @@ def test_blocks_end_between_records_wherever_the_reader_stops(db, tmp_path, monk
     rows = [f'{i},"line\none ""{i}"", end",{"é" * (i % 7)}\n' for i in range(60)]
     text = "a:int,b,c\n" + "".join(rows)
     for size in (1, 7, 64, 1000):
-        monkeypatch.setattr(blocks, "BLOCK_BYTES", size)
+        monkeypatch.setattr(text_blocks, "BLOCK_BYTES", size)
         with memoradb.open(None) as fresh:
             found = people(fresh, text, tmp_path, multiline_fields=True)
         assert [n["a"] for n in found] == list(range(60)), size
@@ -197,7 +197,7 @@ def test_blocks_end_between_records_wherever_the_reader_stops(db, tmp_path, monk
 
 
 def test_a_record_beyond_the_limit(db, tmp_path, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 100)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 100)
     monkeypatch.setattr(limits, "IMPORT_RECORD_BYTES_MAX", 1000)
     fine = people(db, "a,b\n1," + "x" * 900 + "\n", tmp_path)
     assert len(fine[0]["b"]) == 900
@@ -274,7 +274,7 @@ def test_all_bad_rows_are_counted_and_written_to_a_file(db, tmp_path, reader):
 
 
 def test_one_bad_row_too_many_refuses_the_import(db, tmp_path, monkeypatch, reader):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 30)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 30)
     text = ":ID,a:int\n" + "".join(f"{i},{i if i % 10 else 'x'}\n" for i in range(40))
     with pytest.raises(TooManyBadRows, match=r"4 rows are bad, and only 3 may be:\n .*n\.csv:2: "):
         people(db, text, tmp_path, bad_tolerance=3)
@@ -330,7 +330,7 @@ def test_pyarrow_finds_what_the_plain_reader_finds(
     found: list[Any] = []
     for plain in (True, False):
         with pytest.MonkeyPatch.context() as patch, memoradb.open(None) as database:
-            patch.setattr(blocks, "BLOCK_BYTES", size)
+            patch.setattr(text_blocks, "BLOCK_BYTES", size)
             if plain:
                 patch.setattr(csv, "arrow_blocks", lambda *_: None)
             found.append(_read_all(database, text, multiline))

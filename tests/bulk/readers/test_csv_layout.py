@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.core.errors import ArgumentError, TooManyBadRows
 
 CLEAN = "id,prénom,age\n1,Zoë,34\n2,René,\n"
@@ -72,7 +72,7 @@ def test_an_unclear_file_is_refused_with_the_way_out(db, content, way):
 
 
 def test_a_code_page_is_refused_before_any_row_is_stored_however_late_it_shows(db, monkeypatch):
-    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 1 << 14)
+    monkeypatch.setattr("memoradb.bulk.files.text_blocks.BLOCK_BYTES", 1 << 14)
     with pytest.raises(ArgumentError, match="line 20002: the text is not UTF-8"):
         load(db, ("id:ID,name\n" + "".join(f"{n},Ada\n" for n in range(20_000)) + "x,Doğan\n").encode("cp1254"))
     assert not properties(db)
@@ -111,7 +111,7 @@ def test_options_win_over_detection(db):
 
 @pytest.mark.parametrize("block_bytes", [4, 1000])
 def test_guessed_types_lose_nothing(db, reader, monkeypatch, block_bytes):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", block_bytes)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", block_bytes)
     typed = [(1, -(10**17)), (1.5, 0.1 + 0.2), (True, False), (date.min, date.max), (datetime.min, datetime.max)]
     texts = [("1", late) for late in ("007", "+46", "9" * 20, "unknown", "12E3", "0x1F", "1.0e999", "0." + "1" * 20)]
     texts += [("9007199254740993", "0.5"), ("2023-02-28", "2023-02-29")]
@@ -184,7 +184,7 @@ def test_asking_for_guesses_settles_points_and_still_reads_decimal_commas(db):
 def test_local_spellings_are_read_if_only_one_fits(
     db, reader, monkeypatch, block_bytes, delimiter, texts, values, said
 ):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", block_bytes)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", block_bytes)
     rows = [f'{i}{delimiter}"{text}"\n' for i, text in enumerate(texts)]
     assert said in load(db, "".join([f"id{delimiter}x\n", *rows, f"99{delimiter}\n"]))
     found = [node.get("x") for node in properties(db)]

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 
@@ -48,7 +48,7 @@ def test_every_form_of_apoc_gives_the_same_graph(db, tmp_path, trees, indent):
 
 
 def test_an_array_is_streamed_and_only_its_records_are_limited(db, tmp_path, monkeypatch):
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 101)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 101)
     monkeypatch.setattr(limits, "IMPORT_RECORD_BYTES_MAX", 300)
     shares = []
     db.import_jsonl(saved(tmp_path, PEOPLE * 50), label="P", progress=lambda _, share: shares.append(share))

@@ -22,7 +22,7 @@ def test_a_usual_mark_among_numbers_is_missing_and_any_other_is_named(db, tmp_pa
 
 @pytest.mark.parametrize("form", ["csv", "jsonl", "tables"])
 def test_markers_among_texts_are_counted_in_all_parts(db, tmp_path, monkeypatch, form):
-    monkeypatch.setattr("memoradb.bulk.files.blocks.BLOCK_BYTES", 64)
+    monkeypatch.setattr("memoradb.bulk.files.text_blocks.BLOCK_BYTES", 64)
     names = ["Ana"] * 30 + ["NULL"] + ["Bo"] * 30 + ["NULL"]
     table = tmp_path / f"t.{form}"
     if form == "tables":

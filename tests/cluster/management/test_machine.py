@@ -6,7 +6,7 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
-from memoradb.cluster import words
+from memoradb.cluster import engine_messages
 from memoradb.cluster.founding import found
 from memoradb.cluster.management.machine import COMMAND_TICKS, REPORT_TICKS, SILENCE_TICKS
 from memoradb.cluster.management.messages import Command, Outcome
@@ -42,7 +42,7 @@ class Managed(Replicas):
     def run(self, at: int, *command: object) -> Outcome:
         outcomes = []
         self[at].replica.on_managed = lambda word: outcomes.extend(word.outcomes)
-        self[at].replica.manage(words.Manage(next(IDS), Command(*command)))
+        self[at].replica.manage(engine_messages.Manage(next(IDS), Command(*command)))
         for _ in range(COMMAND_TICKS):
             self.wait(5)
             if outcomes:
@@ -118,7 +118,7 @@ def test_status_says_who_lags_and_why_nobody_leads(group):
 def test_a_format_is_used_only_when_all_have_it_and_it_is_finalised(group):
     def offer(*formats: int) -> None:
         for id, format in enumerate(formats, 1):
-            group[id].replica.manage(words.Describe(Condition(Contact(f"host{id}:1", format=format))))
+            group[id].replica.manage(engine_messages.Describe(Condition(Contact(f"host{id}:1", format=format))))
         group.wait(4 * REPORT_TICKS)
 
     offer(FORMAT, FORMAT)

@@ -5,7 +5,7 @@ import pytest
 
 from memoradb.fuzz import thresholds
 from memoradb.fuzz.campaign import Settings, loads
-from memoradb.memql.exec.runtime.turns import single_rows
+from memoradb.memql.exec.runtime.disjoint_rows import single_rows
 from memoradb.memql.exec.subqueries.independence import Independence
 from memoradb.memql.exec.writes.deferred import DeferredUpdate
 from tests import campaigns

@@ -13,7 +13,7 @@ from typing import Any, Final
 import pytest
 from msgspec.structs import replace
 
-from memoradb.cluster import words
+from memoradb.cluster import engine_messages
 from memoradb.cluster.log_mirror import LogMirror
 from memoradb.cluster.management.leader import Leader
 from memoradb.cluster.replica import Replica
@@ -160,7 +160,7 @@ def checkpoints_lack_the_request_table(plant: Plant) -> None:
 
 @exposed_by("slow link", "slow link", level=0.3, first=10)
 def a_read_shares_an_earlier_question(plant: Plant) -> None:
-    def read_at(right: Any, self: Replica, word: words.ReadAt) -> None:
+    def read_at(right: Any, self: Replica, word: engine_messages.ReadAt) -> None:
         self._asked, self._unasked = self._asked + self._unasked, []
         right(self, word)
 
@@ -210,9 +210,9 @@ def an_engine_does_not_load_an_installed_checkpoint(plant: Plant) -> None:
 
 @exposed_by("partition", "partition", compact=5, pause_us=20 * MILLISECOND, first=1)
 def an_engine_collects_files_while_its_voter_receives_them(plant: Plant) -> None:
-    def hear(right: Any, self: Replica, word: words.Word) -> None:
+    def hear(right: Any, self: Replica, word: engine_messages.Word) -> None:
         right(self, word)
-        self._log.takes_checkpoints |= isinstance(word, words.Freeze)
+        self._log.takes_checkpoints |= isinstance(word, engine_messages.Freeze)
 
     plant(Replica, "_hear", hear)
 

@@ -38,7 +38,7 @@ def test_forty_threads_have_a_transaction_each_at_the_same_time(url):
 
 def test_a_writer_that_waits_does_not_hold_up_the_commit_that_it_waits_for(url, server, monkeypatch):
     """With a lease that never ends, one shared connection would leave both threads waiting."""
-    monkeypatch.setattr("memoradb.storage.transactions.turns.Turn._expire_holder", lambda _: None)
+    monkeypatch.setattr("memoradb.storage.transactions.writer_queue.Turn._expire_holder", lambda _: None)
 
     def work(tx):
         tx.execute("MATCH (c:Counter {url: $url}) SET c.n = c.n + 1", {"url": url})

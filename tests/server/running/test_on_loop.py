@@ -302,7 +302,7 @@ def test_a_statement_is_either_answered_and_counted_once_or_declined(tmp_path):
 
 
 def test_a_statement_that_leaves_the_loop_for_its_turn_reads_the_holders_commit(tmp_path, monkeypatch):
-    monkeypatch.setattr("memoradb.storage.transactions.turns.monotonic", lambda: 0.0)  # no lease ends
+    monkeypatch.setattr("memoradb.storage.transactions.writer_queue.monotonic", lambda: 0.0)  # no lease ends
 
     async def run():
         async with served(tmp_path) as (session, _):

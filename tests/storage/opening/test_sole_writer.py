@@ -13,7 +13,7 @@ import memoradb
 from memoradb.core.errors import DatabaseLocked, ReadOnlyDatabase
 from memoradb.core.lock_file import LockFile, read_holder
 from memoradb.database import Database, open_here
-from memoradb.sharing import attach, door
+from memoradb.sharing import attach, listener
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.check import check
 from tests.sharing.elsewhere import open_elsewhere
@@ -65,7 +65,7 @@ def as_earlier_release(store: Path) -> Database:
 
 @pytest.mark.parametrize("accident", ACCIDENTS)
 def test_a_second_process_still_joins_the_first(store: Path, accident: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(door, "KEEPING_SECONDS", 0.01)
+    monkeypatch.setattr(listener, "KEEPING_SECONDS", 0.01)
     monkeypatch.setattr(attach, "LOOKS_MAX", 10_000)
     with memoradb.open(store) as first:
         write(first, "first")

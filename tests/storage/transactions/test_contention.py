@@ -5,9 +5,9 @@ import pytest
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import WriteConflict
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.transactions import turns
+from memoradb.storage.transactions import writer_queue
 from memoradb.storage.transactions.contention import BLIND_TURNS, RECENT_NS, Contention
-from memoradb.storage.transactions.turns import LEASE_SECONDS, Turn
+from memoradb.storage.transactions.writer_queue import LEASE_SECONDS, Turn
 from memoradb.storage.view import Element
 from tests.storage.graphs import a_graph
 from tests.storage.work import calls_to
@@ -71,7 +71,7 @@ def test_a_lease_doubles_whenever_it_was_too_short(contention):
 
 @pytest.fixture
 def engine(monkeypatch):
-    monkeypatch.setattr(turns, "monotonic", lambda: 0.0)  # no lease ends
+    monkeypatch.setattr(writer_queue, "monotonic", lambda: 0.0)  # no lease ends
     with a_graph(3) as db:
         db.storage.contention = Contention(ManualClock())
         yield db.storage
@@ -139,7 +139,7 @@ def test_a_commit_that_is_going_to_fail_does_not_wait(engine):
 
 
 def test_a_thread_never_waits_for_its_other_transaction(engine, monkeypatch):
-    monkeypatch.setattr(turns, "WAITERS_MAX", 0)
+    monkeypatch.setattr(writer_queue, "WAITERS_MAX", 0)
     queue, transaction = conflict(engine.contention, [0]).queue, writing(engine, [0])
     occupy(queue, thread=1)
     transaction.contender.thread = 1
@@ -148,7 +148,7 @@ def test_a_thread_never_waits_for_its_other_transaction(engine, monkeypatch):
 
 
 def test_a_full_queue_refuses_a_transaction_and_names_itself(engine, monkeypatch):
-    monkeypatch.setattr(turns, "WAITERS_MAX", 0)
+    monkeypatch.setattr(writer_queue, "WAITERS_MAX", 0)
     queue = conflict(engine.contention, [0]).queue
     occupy(queue)
     with pytest.raises(WriteConflict, match="Too many") as refusal:

@@ -32,7 +32,7 @@ from memoradb.server.hook import (
 )
 from memoradb.server.hook.environment import capture_environment
 from memoradb.server.hook.open_turns import client_process, drop_turn, end_broken_turns
-from memoradb.sharing.knock import Receipt, has_other_version, knock
+from memoradb.sharing.quick_client import Receipt, has_other_version, knock
 from memoradb.sharing.store import directory, is_switched_off
 
 from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list

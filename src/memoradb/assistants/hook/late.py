@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.host.hook_folder import CLOSED, HookFolder
 from memoradb.core.version import __version__, peer_problem
 from memoradb.server.hook import NOTHING_SAID, SAID
-from memoradb.sharing.knock import is_stopped
+from memoradb.sharing.quick_client import is_stopped
 
 if TYPE_CHECKING:
     from memoradb.server.hook.events import Event

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from .blocks import open_file
 from .file_groups import FORMATS, ending_of
+from .text_blocks import open_file
 from .urls import is_url, without_password
 
 _SQLITE_URL: Final = re.compile(r"^sqlite(?:\+pysqlite)?:///")

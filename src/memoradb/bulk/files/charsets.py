@@ -9,7 +9,7 @@ from typing import Final
 from memoradb.core.text.text_files import Decoder
 
 from ..hints import Use, no_effect
-from .blocks import read_chunks
+from .text_blocks import read_chunks
 
 _SCAN_BYTES: Final = 1 << 16
 """Bytes decoded at a time."""

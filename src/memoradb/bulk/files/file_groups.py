@@ -14,8 +14,8 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from ..values.frames import is_frame
 from .archives import open_archive, split_archive
-from .blocks import size_of
 from .foreign import refuse_ending, refuse_folder
+from .text_blocks import size_of
 from .versioned.rule import current_files
 from .versioned.stores import DISK
 from .versioned.table_files import TableFile

@@ -9,7 +9,7 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError
 
 from ..hints import shell_word
-from .blocks import open_file
+from .text_blocks import open_file
 from .urls import is_url
 
 _MEMORY: Final = "Import it as memories: memoradb memory import {quoted}"

@@ -12,7 +12,7 @@ from memoradb.core.encoding.codec import digest
 from memoradb.core.encoding.serde import encode
 from memoradb.core.errors import ArgumentError
 
-from .blocks import READ_ERRORS, open_file, size_of
+from .text_blocks import READ_ERRORS, open_file, size_of
 from .urls import is_url, without_password
 
 _FRAME: Final = "a data frame"

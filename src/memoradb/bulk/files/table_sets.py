@@ -13,7 +13,6 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 from ..values.frames import is_frame
 from .addresses import is_database, not_alone
 from .archives import split_archive
-from .blocks import peek, size_of
 from .file_groups import (
     FORMATS,
     NODES,
@@ -30,6 +29,7 @@ from .file_groups import (
     part_order,
 )
 from .foreign import refuse_exported_tables
+from .text_blocks import peek, size_of
 from .versioned.rule import current_files
 from .versioned.stores import DISK, ancestors
 from .versioned.table_files import TableFile

@@ -18,9 +18,9 @@ from memoradb.core.text.printable import printable
 from memoradb.core.text.text_files import decode
 
 from ..files.addresses import address_of, shown
-from ..files.blocks import size_of
 from ..files.file_groups import files_at, split_object
 from ..files.foreign import refuse_url
+from ..files.text_blocks import size_of
 from ..files.urls import is_url
 from ..files.versioned.table_files import TableFile
 from ..hints import did_you_mean, shell_word

@@ -18,7 +18,7 @@ from memoradb.core.text.text_files import Decoder
 from memoradb.documents import pages
 from memoradb.documents.passages import Passage, Split, split_markdown, split_page, split_pdf
 
-from ..files import blocks
+from ..files import text_blocks
 from ..files.document_files import TABLES, documents_in
 from ..hints import Use, counted, did_you_mean
 from ..values.bad_row import BadRow
@@ -79,9 +79,9 @@ class DocumentReader(Reader):
         name, ending = os.path.splitext(os.path.basename(path))
         ending, is_page = ending.lower(), ending.lower() in (".html", ".htm")
         bytes_max = pages.MARKUP_BYTES_MAX if is_page else pages.PDF_BYTES_MAX
-        if blocks.size_of(path) > bytes_max:
+        if text_blocks.size_of(path) > bytes_max:
             raise pages.Unreadable(f"{ending} files of over {bytes_max >> 20} MB; split them")
-        with blocks.open_file(path) as file:
+        with text_blocks.open_file(path) as file:
             content = file.read()
         if ending == ".pdf":
             texts = pages.pdf_pages(content)
@@ -121,7 +121,7 @@ class DocumentTable(Table):
             elif self._table == "documents":
                 bad.append(BadRow(path, 1, split))
             files += 1
-            if size >= blocks.BLOCK_BYTES:
+            if size >= text_blocks.BLOCK_BYTES:
                 yield self._batch(rows, bad, files, selection)
                 rows, bad, files, size = [], [], 0, 0
         if files:

@@ -30,10 +30,10 @@ from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import ArgumentError, LimitError, MemoraDBError
 from memoradb.core.values import Value
 
-from ..files.blocks import peek, read_blocks, size_of
 from ..files.charsets import find_encoding
 from ..files.foreign import refuse_ending
 from ..files.identity import file_identity
+from ..files.text_blocks import peek, read_blocks, size_of
 from ..hints import Use, Word, no_effect
 from ..mapping.rows import NodeRows, RelationshipRows, with_ids
 from ..values.bad_row import BadRow

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ..files import blocks
+from ..files import text_blocks
 from ..files.identity import file_identity
 from ..mapping.header import Group, Header
 from ..mapping.mappings import Mapping
@@ -32,7 +32,7 @@ def identity_of(reader: Reader, opened: Opened, mappings: Sequence[Mapping], pla
         return ["database", *reader.files_behind([]), databases.PART_BYTES, columns, id_property]
     if isinstance(options, CsvOptions):
         groups = [[group.relationships, list(group.names), _fingerprints(group, ())] for group, _ in opened]
-        return ["csv", blocks.BLOCK_BYTES, *([options.identity()] if groups else []), *groups]
+        return ["csv", text_blocks.BLOCK_BYTES, *([options.identity()] if groups else []), *groups]
     if settings.format == "documents":
         folders = dict.fromkeys(os.path.dirname(file) for group, _ in opened for file in group.files)
         names = [
@@ -40,7 +40,7 @@ def identity_of(reader: Reader, opened: Opened, mappings: Sequence[Mapping], pla
             for one in folders
             for file in reader.files_behind([os.path.join(one, "")])
         ]
-        return ["documents", blocks.BLOCK_BYTES, list(map(os.fsencode, names)), options.encoding]
+        return ["documents", text_blocks.BLOCK_BYTES, list(map(os.fsencode, names)), options.encoding]
     if settings.format == "jsonl":
         files = reader.files_behind([file for group, _ in opened for file in group.files])
         return json_identity(reader, files, ())
@@ -56,7 +56,7 @@ def json_identity(reader: Reader, files: Sequence[str], labels: Sequence[str]) -
     options = reader.options
     encoding = [options.encoding] if options.encoding else []
     fingerprints = [file_identity(file) for file in files]
-    return ["jsonl", blocks.BLOCK_BYTES, fingerprints, list(labels), options.id_property or "", *encoding]
+    return ["jsonl", text_blocks.BLOCK_BYTES, fingerprints, list(labels), options.id_property or "", *encoding]
 
 
 def json_tables(opened: Opened, mappings: Sequence[Mapping]) -> list[object]:

@@ -22,9 +22,9 @@ from typing import Any, Final
 from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.values import Value
 
-from ..files.blocks import size_of
 from ..files.file_groups import label_for, label_of, split_object
 from ..files.foreign import check_record
+from ..files.text_blocks import size_of
 from ..hints import Use, no_effect
 from ..mapping.header import Group
 from ..mapping.rows import NodeRows, RelationshipRows, with_ids

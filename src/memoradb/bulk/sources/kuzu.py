@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from ..files import blocks
-from ..files.blocks import size_of
+from ..files import text_blocks
+from ..files.text_blocks import size_of
 from ..mapping.header import Group
 from ..mapping.plan import Settings
 from ..planning.links import Links
@@ -105,7 +105,7 @@ class _Texts(TableParts):
         for batch in csv.open_csv(
             arrow_file(self.where),
             csv.ReadOptions(
-                column_names=self.names, skip_rows=int(option("header") == "true"), block_size=blocks.BLOCK_BYTES
+                column_names=self.names, skip_rows=int(option("header") == "true"), block_size=text_blocks.BLOCK_BYTES
             ),
             csv.ParseOptions(
                 delimiter=option("delim", ","),

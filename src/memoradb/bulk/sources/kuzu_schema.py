@@ -15,7 +15,7 @@ from typing import Final
 from memoradb.core.errors import ArgumentError
 from memoradb.core.text.text_files import decode
 
-from ..files.blocks import open_file
+from ..files.text_blocks import open_file
 
 SCHEMA: Final = "schema.cypher"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.bulk.files import blocks
+from memoradb.bulk.files import text_blocks
 from memoradb.bulk.loading.ledger import Ledger
 from memoradb.bulk.readers.arrow import tables
 from memoradb.bulk.readers.databases import reader as databases
@@ -38,7 +38,7 @@ IDS = "MATCH (p:Person) RETURN p.id, id(p)"
 @pytest.fixture(autouse=True)
 def _small_parts_in_scratch(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(blocks, "BLOCK_BYTES", 150)
+    monkeypatch.setattr(text_blocks, "BLOCK_BYTES", 150)
     monkeypatch.setattr(databases, "PART_BYTES", 100)
     monkeypatch.setattr(tables, "PART_ROWS", 5)
     monkeypatch.setattr(tables, "RELATIONSHIP_PART_ROWS", 5)

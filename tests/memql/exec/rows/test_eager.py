@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.core.ram import footprint
-from memoradb.memql.exec.runtime import turns
+from memoradb.memql.exec.runtime import disjoint_rows
 from memoradb.memql.exec.writes.merge import Merge
 
 
@@ -60,7 +60,7 @@ def test_unread_parts_of_a_parameter_are_not_examined(monkeypatch, db, clauses):
 
         return examine
 
-    monkeypatch.setattr(turns, "_any_element", counting(turns._any_element))
+    monkeypatch.setattr(disjoint_rows, "_any_element", counting(disjoint_rows._any_element))
     monkeypatch.setattr(footprint, "items_bytes", counting(footprint.items_bytes))
     rows = [{"k": k, "more": {"v": k}, "unread": [0.5] * 8} for k in range(100)]
     db.execute(f"UNWIND $rows AS row {clauses}", {"rows": [row | {"parts": [row]} for row in rows]})

@@ -10,7 +10,7 @@ import memoradb
 from memoradb.core.columnar.columns import ListColumn
 from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
-from memoradb.memql.exec.runtime.turns import holds_elements
+from memoradb.memql.exec.runtime.disjoint_rows import holds_elements
 from memoradb.memql.exec.writes.merge_keys import numbered
 from memoradb.memql.session import Options
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from ...files.blocks import size_of
+from ...files.text_blocks import size_of
 from ...values.frames import is_pandas, require_pyarrow, table_of
 from .tables import TableParts, arrow_file, opening
 

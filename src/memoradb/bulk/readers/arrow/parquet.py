@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError
 
-from ...files.blocks import open_file, size_of
+from ...files.text_blocks import open_file, size_of
 from ...files.versioned.stores import file_stamp
 from ...files.versioned.table_files import TableFile, unsupported
 from ...values.frames import period_texts, require_pyarrow

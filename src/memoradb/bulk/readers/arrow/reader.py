@@ -18,8 +18,8 @@ from memoradb.core.scalars.vectors import Vector, as_floats
 from memoradb.storage.arrow import column_of, decoded
 
 from ...files.addresses import TABLE_MAGICS
-from ...files.blocks import open_file
 from ...files.file_groups import FORMATS, ending_of, paths_of
+from ...files.text_blocks import open_file
 from ...values.annotations import is_annotated
 from ...values.bad_row import BadRow, Describe
 from ...values.choices import choice_of, names_in_cell

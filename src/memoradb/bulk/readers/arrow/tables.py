@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from memoradb.core.columnar.columns import Column
 from memoradb.core.errors import ArgumentError
 
-from ...files.blocks import open_file
+from ...files.text_blocks import open_file
 from ...values.columns import named
 from ...values.decimals import as_texts, is_rounded, kept_as_text, may_be_rounded
 

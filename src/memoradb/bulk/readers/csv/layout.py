@@ -15,8 +15,8 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.numeric.array_sets import is_in
 from memoradb.core.text.csv_records import Dialect, after_last_record, records
 
-from ...files.blocks import Block, read_blocks
 from ...files.charsets import find_encoding
+from ...files.text_blocks import Block, read_blocks
 from ...files.workbooks import sheet_at, split_workbook
 from ...hints import Use
 from ...values.annotations import is_annotated, is_apoc

@@ -21,7 +21,7 @@ from memoradb.core.text.csv_records import Dialect, Record, is_plain, records
 from memoradb.core.text.text_files import not_utf8
 from memoradb.core.values import Value
 
-from ...files.blocks import Block, size_of
+from ...files.text_blocks import Block, size_of
 from ...hints import Use
 from ...values.annotations import is_annotated
 from ...values.bad_row import BadRow

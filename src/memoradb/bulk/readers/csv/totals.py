@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from memoradb.core.text.csv_records import Dialect, Record, records
 
-from ...files.blocks import Block
+from ...files.text_blocks import Block
 from ..table import Batch
 from .layout import decoded
 

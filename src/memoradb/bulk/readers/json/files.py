@@ -13,8 +13,8 @@ from typing import Any, Final
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 
-from ...files import blocks
-from ...files.blocks import read_blocks
+from ...files import text_blocks
+from ...files.text_blocks import read_blocks
 from ...values.columns import named
 from ...values.typed_json import loads
 from .scanner import TWO_LINES, JsonScanner
@@ -93,7 +93,7 @@ def _batches(records: Iterator[tuple[int, str]]) -> Iterator[tuple[list[bytes], 
         texts.append(text.encode("latin-1"))
         lines.append(line)
         size += len(text)
-        if size >= blocks.BLOCK_BYTES:
+        if size >= text_blocks.BLOCK_BYTES:
             yield texts, lines
             texts, lines, size = [], [], 0
     yield texts, lines

@@ -13,10 +13,10 @@ from memoradb.core.columnar.columns import Column, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.values import Value
 
-from ...files.blocks import size_of
 from ...files.charsets import find_encoding
 from ...files.file_groups import split_object
 from ...files.foreign import check_record
+from ...files.text_blocks import size_of
 from ...hints import Use, Word
 from ...values.bad_row import BadRow
 from ...values.choices import choice_of, names_in_cell

@@ -3,14 +3,14 @@
 import pytest
 
 from memoradb.core.clock import ManualClock
-from memoradb.storage.transactions import turns
-from memoradb.storage.transactions.turns import Turn, TurnQueue
+from memoradb.storage.transactions import writer_queue
+from memoradb.storage.transactions.writer_queue import Turn, TurnQueue
 
 
 @pytest.fixture(autouse=True)
 def clock(monkeypatch):
     clock = ManualClock()
-    monkeypatch.setattr(turns, "monotonic", lambda: clock.monotonic_ns() / 1e9)
+    monkeypatch.setattr(writer_queue, "monotonic", lambda: clock.monotonic_ns() / 1e9)
     return clock
 
 
@@ -56,7 +56,7 @@ def test_a_thread_knows_when_it_would_wait_for_itself(queue, first, second, expe
 
 
 def test_with_too_many_waiters_only_a_free_turn_is_given(queue, clock):
-    queue.waiting.update(range(turns.WAITERS_MAX))
+    queue.waiting.update(range(writer_queue.WAITERS_MAX))
     assert [waiter(queue, clock, 1)[0].acquire() for _ in range(2)] == [True, False]
 
 
@@ -68,7 +68,7 @@ def test_a_wait_ends_with_the_lease_of_the_holder_or_at_its_own_limit(queue, clo
 
 
 def test_the_holder_may_leave_just_before_the_wait(queue, monkeypatch):
-    monkeypatch.setattr(turns, "before_wait", holding(queue).release)
+    monkeypatch.setattr(writer_queue, "before_wait", holding(queue).release)
     assert Turn(queue, None).acquire()
 
 
@@ -78,4 +78,4 @@ def test_in_a_long_queue_only_the_next_writer_checks_often(queue, clock, goes_ne
         holding(queue, is_auto_commit=True)
     turn, timeouts = waiter(queue, clock, 30)
     turn.acquire(goes_next)
-    assert (timeouts == [turns.CHECK_SECONDS]) == goes_next
+    assert (timeouts == [writer_queue.CHECK_SECONDS]) == goes_next
