@@ -12,13 +12,13 @@ from memoradb.bucket.places import store_at
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, CorruptionError
 from memoradb.core.host.machine import machine_zone
+from memoradb.core.host.own_store import own_store
 from memoradb.core.temporal import calendar
 from memoradb.core.temporal.parse import parse_datetime
 from memoradb.database import open_here
 from memoradb.memql.options import Options
 from memoradb.memql.session import QueryEngine
 from memoradb.server.readers.process import Follower
-from memoradb.sharing.store import own_store
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage

@@ -12,11 +12,11 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.core.errors import AuthenticationError, ConfigurationError
+from memoradb.core.host.own_store import own_store
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.capture import capture
 from memoradb.server.hook.events import parse
 from memoradb.sharing.leaving import dismiss
-from memoradb.sharing.store import own_store
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
 from tests.server.certificates import certify

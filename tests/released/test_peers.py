@@ -13,9 +13,9 @@ import memoradb
 from memoradb.assistants.hook import command
 from memoradb.cluster.local import LocalFleet
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.host.own_store import own_store
 from memoradb.exchange.importing import import_source
 from memoradb.server.fleet.members import PROTOCOL
-from memoradb.sharing.store import own_store
 from memoradb.storage.opening.directory import FORMAT
 from tests.cli.command import memoradb as cli
 from tests.end_to_end.processes import Ports, environment, served

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import memoradb
+from memoradb.core.host.own_store import own_store
 from memoradb.sharing.leaving import dismiss
-from memoradb.sharing.store import own_store
 from tests.cli.assistant import Assistant
 from tests.traces import traces
 from tests.waiting import eventually

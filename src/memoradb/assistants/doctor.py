@@ -30,7 +30,7 @@ from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, MemoraDBError
 from memoradb.core.host.hook_folder import CLOSED, HookFolder
 from memoradb.core.host.local_paths import is_same
-from memoradb.core.host.own_store import remote_store
+from memoradb.core.host.own_store import VARIABLE, own_store, remote_store
 from memoradb.core.version import __version__
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health
@@ -42,7 +42,6 @@ from memoradb.server.hook import PROBE, REMOTE
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.ready import warm_up
-from memoradb.sharing.store import VARIABLE, own_store
 
 from .hook.missed import catch_up
 from .install.clients import clients

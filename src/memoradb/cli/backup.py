@@ -76,8 +76,8 @@ def backup() -> None:
 @json_option
 def create(target: Backup, data: str | None, keep: str | None, as_json: bool) -> None:
     """Send what TARGET lacks or has lost. An interrupted backup continues."""
+    from memoradb.core.host.own_store import directory
     from memoradb.sharing.holder import holder_of, is_member
-    from memoradb.sharing.store import directory
 
     path = directory(data, make=False)
     is_in_use = False
@@ -121,7 +121,7 @@ def repair(target: Backup, data: str | None, as_json: bool) -> None:
 
     It writes a new catalog if the manifests are lost, and drops old history that the database cannot send again.
     """
-    from memoradb.sharing.store import directory
+    from memoradb.core.host.own_store import directory
 
     with _progress("Repairing") as report:
         done = target.update(directory(data, make=False), progress=report, repair=True)
@@ -134,7 +134,7 @@ def repair(target: Backup, data: str | None, as_json: bool) -> None:
 def forget(target: str, data: str | None) -> None:
     """Stop erasures from waiting for a TARGET that is gone for good. Nothing is deleted there."""
     from memoradb.backup.api import Backup
-    from memoradb.sharing.store import directory
+    from memoradb.core.host.own_store import directory
 
     (gone := Backup(target)).forget(directory(data, make=False))
     click.echo(printable(f"Erasures no longer wait for {gone.location}. What it holds stays there."))

@@ -100,8 +100,8 @@ def trust(data: str) -> None:
 @click.option("--generate", is_flag=True, help="Print one for machines that will form a cluster with `serve --expect`.")
 def join_token(data: str | None, new: bool, generate: bool) -> None:
     """Print the join token, which gives full access to the cluster."""
+    from memoradb.core.host.own_store import directory
     from memoradb.server.peers.authority import Authority, founding_token
-    from memoradb.sharing.store import directory
 
     if generate:
         if data or new:
@@ -272,8 +272,8 @@ def _is_member(data: str) -> bool:
 def _call(name: str, data: str | None, url: str | None, token: str | None, member: int | None = None) -> dict[str, Any]:
     """Call a procedure on a running member, and return its row."""
     from memoradb.core.errors import ConnectionLost, ProcedureError
+    from memoradb.core.host.own_store import directory
     from memoradb.sharing.holder import holder_of
-    from memoradb.sharing.store import directory
 
     from .target import opened
 

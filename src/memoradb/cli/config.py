@@ -62,8 +62,8 @@ def config(settings: Settings, as_json: bool) -> None:
     """
     import json
 
+    from memoradb.core.host.own_store import directory
     from memoradb.database import open_here
-    from memoradb.sharing.store import directory
 
     hidden = [name for name, setting in SETTINGS.items() if setting.is_secret or setting.metavar == "COMMAND"]
     values = {name: "(hidden)" if value and name in hidden else value for name, value in settings.values.items()}

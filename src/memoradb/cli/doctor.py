@@ -14,11 +14,11 @@ from memoradb.assistants.doctor import Doctor, Health, Problem
 from memoradb.assistants.install.choices import Installation
 from memoradb.clients.setup.files import shown
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.host.own_store import directory
 from memoradb.core.host.repository import place_of
 from memoradb.core.text.printable import printable
 from memoradb.memory.operations.health import health as health_operation
 from memoradb.sharing.holder import holder_of
-from memoradb.sharing.store import directory
 
 from .copies import copies_of, is_stopped_sync, line_of
 

@@ -32,8 +32,8 @@ def _new_source(file: str | None, command: str | None, keyring: str | None) -> K
 
 
 def _closed_store(data: str | None) -> str:
+    from memoradb.core.host.own_store import directory
     from memoradb.sharing.leaving import dismiss
-    from memoradb.sharing.store import directory
 
     dismiss(path := directory(data))
     return path

@@ -20,11 +20,11 @@ from memoradb.clients.registry import ASSISTANTS
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.extras import extra_hint
 from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.own_store import own_store
 from memoradb.core.host.person import this_person
 from memoradb.core.text.printable import printable
 from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
-from memoradb.sharing.store import own_store
 
 LEARNING_REQUESTS: Final = 20
 """The most requests a day for learning rules. It spreads the cost of a long imported history over several days."""

@@ -12,8 +12,8 @@ import click
 import msgspec
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.host.own_store import directory
 from memoradb.memory.distilling.settings import Task, allow_command
-from memoradb.sharing.store import directory
 
 from .memory_output import say, show_distilling
 from .options import target_options

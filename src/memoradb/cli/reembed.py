@@ -10,8 +10,8 @@ import click
 import msgspec
 
 from memoradb.core.clock import monotonic
+from memoradb.core.host.own_store import directory
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
-from memoradb.sharing.store import directory
 
 from .options import target_options
 

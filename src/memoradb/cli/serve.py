@@ -22,6 +22,7 @@ from memoradb.bucket.places import store_at
 from memoradb.core.clock import SystemClock
 from memoradb.core.concurrency.sections import ready_to_hold
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
+from memoradb.core.host.own_store import directory
 from memoradb.core.ram.garbage import short_collections
 from memoradb.core.text.printable import printable
 from memoradb.database import open_here
@@ -42,7 +43,6 @@ from memoradb.sharing.claim import IDENTITY, is_read_only
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.open import hold
-from memoradb.sharing.store import directory
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import read_seat, refuse_inside
 

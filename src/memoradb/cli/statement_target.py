@@ -12,8 +12,8 @@ import click
 from memoradb.bulk.hints import shell_word
 from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.host.local_paths import IN_MEMORY, database_path, is_same
+from memoradb.core.host.own_store import VARIABLE, directory
 from memoradb.core.text.printable import printable
-from memoradb.sharing.store import VARIABLE, directory
 
 from .options import IMPORTED
 from .target import opened

@@ -20,9 +20,9 @@ def stop(data: str | None) -> None:
     Servers, other commands and your programs with the store open are only listed. The exit status is 1 if any of
     them still runs.
     """
+    from memoradb.core.host.own_store import directory
     from memoradb.sharing import stopping
     from memoradb.sharing.holder import holder_of
-    from memoradb.sharing.store import directory
 
     store = directory(data, make=False)
     ended, running = stopping.stop(store if data else None)

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
+from memoradb.core.host.own_store import directory
 from memoradb.core.text.printable import printable
-from memoradb.sharing.store import directory
 
 from .options import LocalPath, json_option, store_option
 from .target import opened

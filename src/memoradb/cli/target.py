@@ -17,8 +17,8 @@ import msgspec
 
 import memoradb
 from memoradb.core.host.local_paths import IN_MEMORY
+from memoradb.core.host.own_store import VARIABLE, directory
 from memoradb.core.text.printable import printable
-from memoradb.sharing.store import VARIABLE, directory
 
 if TYPE_CHECKING:
     from memoradb.result import Result

@@ -9,9 +9,9 @@ from typing import Any
 
 import click
 
+from memoradb.core.host.own_store import directory
 from memoradb.core.text.printable import printable
 from memoradb.server.settings import Settings
-from memoradb.sharing.store import directory
 
 from .config import with_settings
 from .options import json_option

@@ -566,7 +566,7 @@ def _exists(path: str) -> bool:
 
 
 def _default_place() -> str:
-    from memoradb.sharing.store import VARIABLE
+    from memoradb.core.host.own_store import VARIABLE
 
     if os.path.realpath(os.path.expanduser(os.environ.get(VARIABLE, ""))) == os.path.realpath(IMPORTED):
         raise click.UsageError(f"./{IMPORTED} is your own store. To import into it, pass --data {IMPORTED}.")

@@ -11,7 +11,7 @@ Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``
   modules.
 - Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``quick_client`` is for hooks.
   ``members`` waits for a cluster's member, which no joiner may replace.
-- Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
+- Both: ``holder`` is the lock file format, and ``greeting`` the handshake.
   ``upgrade`` notices that the package was replaced.
 - ``bulk`` forwards imports and exports.
 - ``leaving`` dismisses a background holder.

@@ -18,9 +18,9 @@ import psutil
 
 from memoradb.core.clock import monotonic
 from memoradb.core.host.local_paths import is_same
+from memoradb.core.host.own_store import VARIABLE, own_store
 
 from .leaving import dismiss
-from .store import VARIABLE, own_store
 
 HOOK_SECONDS: Final = 15.0
 """Time in which a hook's process may finish its capture and leave by itself."""

@@ -7,7 +7,7 @@ import time
 
 from memoradb.core.host.hook_folder import CLOSED, LATE, UNSTARTED, HookFolder
 from memoradb.core.host.model_marks import VARIABLE
-from memoradb.core.host.own_store import remote_store
+from memoradb.core.host.own_store import directory, is_switched_off, remote_store
 from memoradb.core.version import __version__
 from memoradb.server.hook import (
     DELIVERY_MS,
@@ -33,7 +33,6 @@ from memoradb.server.hook import (
 from memoradb.server.hook.environment import capture_environment
 from memoradb.server.hook.open_turns import client_process, drop_turn, end_broken_turns
 from memoradb.sharing.quick_client import Receipt, has_other_version, knock
-from memoradb.sharing.store import directory, is_switched_off
 
 from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list
 

@@ -7,7 +7,7 @@ import os
 import time
 import zlib
 
-from memoradb.sharing.store import own_store
+from memoradb.core.host.own_store import own_store
 
 FOLLOW = b"follow "
 """Starts the input of a background process that is to read the files. The path of the watch list comes next."""

@@ -21,11 +21,10 @@ from memoradb.clients.setup.launch import Launch
 from memoradb.core.atomic_write import AtomicWrite
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.host.capture_scope import Scope, narrowest
-from memoradb.core.host.own_store import own_store
+from memoradb.core.host.own_store import VARIABLE, own_store
 from memoradb.core.host.person import given_name, name_file
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import REMOTE
-from memoradb.sharing.store import VARIABLE
 
 from ..hook.following import followed_scopes
 from ..installed import Problem, command_in, known_clients, option_in, parsed, scope_in, server_entry, values_in

@@ -2,7 +2,7 @@
 
 import sys
 
-from memoradb.sharing.store import own_store
+from memoradb.core.host.own_store import own_store
 
 
 def test_on_windows_only_a_store_that_exists_is_in_appdata(tmp_path, monkeypatch):
