@@ -6,9 +6,9 @@ Writers meet in two ways:
   (``storage.transactions.preemptible``). If that writer invalidates its work, its token raises Cancelled
   (``Statement.check``) or its commit fails, and it runs again.
 - **Turns.** Once an explicit transaction has lost a conflict over an element, its writers queue up
-  (``storage.transactions.writer_queue``). A statement learns only from its writes that it belongs in a queue. It then takes
-  them back, waits for its turn, and runs again. In a transaction only the first statement can do so, since the client
-  has seen nothing yet, and only if the transaction is serializable.
+  (``storage.transactions.writer_queue``). A statement learns only from its writes that it belongs in a queue. It then
+  takes them back, waits for its turn, and runs again. In a transaction only the first statement can do so, since the
+  client has seen nothing yet, and only if the transaction is serializable.
 
 ``Restart`` says which of these a statement allows. A server's event loop and its reader processes, which stop a
 statement and send it here anew, ask the same value. So does the planner before it gives an auto-commit read a draft
