@@ -98,7 +98,7 @@ class _Server:
         if self.claimed is None:
             self.claimed = self.bucket.open(SYSTEM, create, clock=self._simulation.clock, background=False)
             assert self.claimed is not None, "the database is gone"
-            self.claimed.engine.random = SeededRandom(self._simulation.random.getrandbits(32))
+            self.claimed.engine.pipeline.random = SeededRandom(self._simulation.random.getrandbits(32))
             self.queries = QueryEngine(self.claimed.engine)
             self._simulation.report.counts["takeovers"] += not create
         return self.claimed
@@ -215,7 +215,7 @@ class _Simulation:
                 result = server.queries.execute(_APPEND, {"key": write.key, "value": value}, options=options)
                 position = result.summary.position or 0
             except DuplicateRequest as duplicate:
-                engine.outcome(str(value))
+                engine.pipeline.outcome(str(value))
                 position = duplicate.first
         except _EXPECTED as error:
             if is_retry or outcome_of(error) == "unknown":

@@ -54,7 +54,7 @@ class Statement(Cancellation):
     ) -> None:
         Cancellation.__init__(self, clock, None, others)
         self.number = number
-        """The number of its transaction; see ``Engine.numbers``."""
+        """The number of its transaction; see ``TransactionRegistry.numbers``."""
         self.text = text
         self.options = options
         self.began_ns = began_ns
@@ -114,7 +114,7 @@ class Activity:
         others = () if given is None else (given,)
         if outer is not None and outer is not given:
             others = (*others, outer)
-        number = (transaction and transaction.number) or next(self._storage.numbers)
+        number = (transaction and transaction.number) or next(self._storage.transactions.numbers)
         statement = Statement(clock, others, number, text, options, started_ns)
         if options.timeout_ms is not None:
             statement.end_by(started_ns + options.timeout_ms * 1_000_000)
@@ -149,7 +149,7 @@ class Activity:
         def is_near(spaces: Spaces | None) -> bool:
             return not caller.is_restricted or spaces == caller.spaces  # callers without a token choose their names
 
-        begun = [transaction for transaction in self._storage.open_transactions() if is_near(transaction.spaces)]
+        begun = [transaction for transaction in self._storage.transactions.list_open() if is_near(transaction.spaces)]
         found = {t.number: Active(t.principal, t.began_ns, [t.terminate]) for t in begun}
         blocked = self._storage.writer_lock.waiting | self._storage.contention.waiting
         for statement in self.statements.copy():

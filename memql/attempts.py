@@ -177,7 +177,9 @@ def begin(storage: Engine, statement: Statement, origin: Origin | None, imports:
     spaces = statement.options.caller.spaces
     if statement.restart is Restart.NEVER:
         return storage.begin(exclusive=True, origin=origin, spaces=spaces)
-    own = statement.own = storage.begin_preemptible(origin, statement.attempt % FAVOURED_EVERY == 0, spaces)
+    own = statement.own = storage.transactions.begin_preemptible(
+        origin, statement.attempt % FAVOURED_EVERY == 0, spaces
+    )
     if statement.restart is Restart.AFTER_CONFLICT or statement.attempt > 1:
         own.record_reads()
     elif imports:

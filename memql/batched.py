@@ -214,7 +214,7 @@ class BatchedRun:
             }
             out = (_with(_only(piece, stage.passed), stage.variables, None) for piece in pieces)
             if started:
-                status["transactionId"] = f"memoradb-transaction-{next(self._engine.storage.numbers)}"
+                status["transactionId"] = f"memoradb-transaction-{next(self._engine.storage.transactions.numbers)}"
                 try:
                     found, overlay = self._commit(
                         partial(self._subquery, number, pieces), pieces if reads_graph else ()

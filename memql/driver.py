@@ -41,7 +41,7 @@ def result_of(
     context.step_sizes = physical.runs.step_sizes
     has_answer = False
     try:
-        long_values = engine.storage.long_values()
+        long_values = engine.storage.maintenance.long_values()
         if long_values:
             context.output_rows = output_rows(physical, long_values)
         pieces, count = _drain(physical, context, logical.columns, long_values)

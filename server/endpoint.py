@@ -60,7 +60,7 @@ class Endpoint:
             from .tenants import quotas
 
             self.quotas = (system and system.quotas) or quotas.Quotas(self.authority, database.query_engine.clock)
-            database.storage.size_quota = self.quotas.size_quota(name)
+            database.storage.pipeline.size_quota = self.quotas.size_quota(name)
             database.query_engine.is_person = self.authority.is_person
         self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = (
             system.statements if system else {}
@@ -142,7 +142,7 @@ class Endpoint:
         self.is_draining = self.is_stopped = True
         self.workers.close()
         if self.quotas is not None:
-            self.core.database.storage.size_quota = None
+            self.core.database.storage.pipeline.size_quota = None
         if self.readers is not None:
             self.readers.close()
         self.log.close()

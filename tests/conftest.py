@@ -12,10 +12,12 @@ from hypothesis.internal import conjecture
 
 from memoradb.clients.registry import ASSISTANT_VARIABLES
 from memoradb.memql.optimize.patterns.guard_check import check_every_plan
+from memoradb.storage import invariants
 
 pytest_plugins = ["tests.harness.plugin"]
 
 check_every_plan()
+invariants.ENABLED = True
 
 settings.register_profile("default", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("thorough", settings.get_profile("default"), derandomize=False, max_examples=1000)
@@ -92,3 +94,9 @@ def _end_pyiceberg_threads():
 def manual_jobs(monkeypatch):
     """Background jobs get no threads. The test calls ``supervisor.run_due``, and moves the database's clock."""
     monkeypatch.setattr("memoradb.storage.background.supervisor.Supervisor.uses_threads", False)
+
+
+@pytest.fixture
+def without_invariants(monkeypatch):
+    """Storage skips its costly checks, for a test that damages an index or counts the work of closing."""
+    monkeypatch.setattr(invariants, "ENABLED", False)

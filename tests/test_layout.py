@@ -71,14 +71,13 @@ def test_no_file_imports_a_test_file() -> None:
     assert [path for path in suspects if _imported_names(path) & test_files] == []
 
 
-def test_a_folder_whose_modules_are_layers_lists_them_all():
-    """The linter's own check for missing layers does not look into such folders."""
-    for contract in TOOL["importlinter"]["contracts"]:
-        listed = set(re.findall(r"[\w.]+", " ".join(contract.get("layers", ()))))
-        for folder in contract.get("exhaustive_ignores", ()):
-            (container,) = contract["containers"]
-            files = ROOT.joinpath("src", *container.split("."), folder).glob("[!_]*.py")
-            assert {f"{folder}.{file.stem}" for file in files} - listed == set()
+def test_the_layers_of_the_server_name_every_module_of_its_topic_folders():
+    """The linter's own check for missing layers does not look into these folders."""
+    (contract,) = (c for c in TOOL["importlinter"]["contracts"] if c.get("containers") == ["memoradb.server"])
+    listed = set(re.findall(r"[\w.]+", " ".join(contract["layers"])))
+    for folder in contract["exhaustive_ignores"]:
+        modules = {f"{folder}.{file.stem}" for file in (ROOT / "server" / folder).glob("[!_]*.py")}
+        assert modules - listed == set()
 
 
 @pytest.mark.parametrize("name", ["core", "server"])

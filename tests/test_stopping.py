@@ -115,7 +115,7 @@ def test_a_rollback_stops_the_statement_of_its_transaction(reach, running, serve
         tx.rollback()
     assert type(write.exception()) is TransactionClosed
     assert count(db, "Lost") == 0
-    assert not served.database.storage.open_transactions()
+    assert not served.database.storage.transactions.list_open()
 
 
 @pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="Windows cannot signal a thread")

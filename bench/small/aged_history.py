@@ -108,7 +108,7 @@ def single_updates(folder: Path, scale: float) -> Iterator[Row]:
             scores[person] = update + 1.0
             database.execute(_UPDATE, {"id": first_id + person, "score": scores[person]})
             if update in probed:
-                expected[database.storage.commits] = [len(scores), sum(scores), sum(scores.values())]
+                expected[database.storage.metrics()["commits"]] = [len(scores), sum(scores), sum(scores.values())]
             if update % (updates // 10) == 0:  # at least as often on a fast machine as on a slow one
                 database.checkpoint()
     with open_unsynced(folder / "store") as database:

@@ -179,7 +179,7 @@ def _built(statements: Sequence[str]) -> Iterator[memoradb.Database]:
     with memoradb.open(None) as database:
         for statement in statements:
             database.execute(statement)
-        database.storage.settle()
+        database.storage.maintenance.settle()
         gc.collect()  # or a collection of what the load has left would be charged to a statement
         yield database
 

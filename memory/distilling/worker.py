@@ -217,7 +217,7 @@ class Distiller:
             return work(Call(context, self._state), *arguments)
 
     def _write(self, work: Callable[..., object], *arguments: Any) -> None:
-        with self._engine.storage.begin_maintenance(_OPTIONS.origin) as transaction:
+        with self._engine.storage.transactions.begin_maintenance(_OPTIONS.origin) as transaction:
             with self._engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
                 work(Call(context, self._state), *arguments)
             transaction.commit()

@@ -116,7 +116,7 @@ class ImposedEmbedder:
         if self._closed.is_set() or not chosen.storage.leads:
             return False
         try:
-            with chosen.storage.begin_maintenance() as transaction:
+            with chosen.storage.transactions.begin_maintenance() as transaction:
                 if not self.is_chosen_in(chosen):
                     transaction.view.put_note(WANTED, self.record)
                     if self.record is None:

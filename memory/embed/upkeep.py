@@ -195,7 +195,7 @@ class VectorUpkeep:
         return {id: Packed(header + row.tobytes()) for id, row in zip(texts, matrix, strict=True)}
 
     def _begin(self) -> Transaction:
-        return self._database.storage.begin_maintenance()
+        return self._database.storage.transactions.begin_maintenance()
 
     def _may_write(self) -> bool:
         """Return whether the place still belongs to this embedder. Called with the writer lock held."""

@@ -258,7 +258,7 @@ class Retainer:
 
     @contextmanager
     def _writing(self) -> Generator[Call]:
-        with self._state.engine.storage.begin_maintenance(_OPTIONS.origin) as transaction:
+        with self._state.engine.storage.transactions.begin_maintenance(_OPTIONS.origin) as transaction:
             with self._state.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
                 yield Call(context, self._state)
             transaction.commit()

@@ -49,7 +49,7 @@ def steps(state: State) -> Iterator[None]:
         with state.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
             for name in names:
                 old += UPGRADES[name](Call(context, state), batch)
-        with storage.begin_maintenance(_OPTIONS.origin) as transaction:
+        with storage.transactions.begin_maintenance(_OPTIONS.origin) as transaction:
             with state.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
                 upgrade(Call(context, state), old, names)
                 context.writer.put_note(PROGRESS, [names, batch[0]] if len(nodes) else None)

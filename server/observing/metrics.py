@@ -135,7 +135,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         "statements_on_loop": served.on_loop,
         "statements_in_readers": readers.answered if readers else 0,
         "quota_refusals": endpoint.quotas.refusals if endpoint.quotas else 0,
-        "quota_used_bytes": storage.size_quota.bytes if storage.size_quota else 0,
+        "quota_used_bytes": storage.pipeline.size_quota.bytes if storage.pipeline.size_quota else 0,
         "readers_ready": len(readers.ready) if readers else 0,
         "readers_replaced": readers.replaced if readers else 0,
         "statements_slow": endpoint.log.slow,

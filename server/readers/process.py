@@ -47,14 +47,14 @@ class Follower:
         try:
             checkpoint = position - records.distance(position)
             if checkpoint > self._checkpoint:  # its files take the place of the changes in memory
-                engine.replace_store(records.state_at(position, keeps_requests=False))
+                engine.follower.replace_store(records.state_at(position, keeps_requests=False))
                 self._checkpoint = checkpoint
                 gc.collect()  # a store refers to itself through its snapshots
                 give_back_freed_memory()
             entries = list(records.entries(engine.position, position))
         except StorageError, HistoryUnavailable:  # for example, a later checkpoint has just removed a file
             return False
-        engine.follow((entry.position, entry.transaction, entry.time_us, entry.logged()) for entry in entries)
+        engine.follower.follow((entry.position, entry.transaction, entry.time_us, entry.logged()) for entry in entries)
         return engine.position >= position
 
 

@@ -123,7 +123,7 @@ class LocalRoute:
         storage = self._engine.storage
         if storage.store.requests is None or storage.store.requests.find(request_id) is None:
             return None
-        return await self._workers.run(task, partial(storage.outcome, request_id))
+        return await self._workers.run(task, partial(storage.pipeline.outcome, request_id))
 
     def check_writes_here(self) -> None:
         pass

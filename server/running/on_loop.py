@@ -164,7 +164,7 @@ class OnLoop:
                 self._storage.writer_lock.release()
         except MemoraDBError as error:
             if (is_on_loop or not waits) and depends_on_data(error):
-                await self.workers.run(task, partial(self._storage.await_state, store, store.position))
+                await self.workers.run(task, partial(self._storage.pipeline.await_state, store, store.position))
             raise
         outcome = self._when_published(store, committed.position, task, lambda: committed) if waits else committed
         return await outcome if isinstance(outcome, Pending) else outcome
@@ -185,7 +185,7 @@ class OnLoop:
         task.is_shielded = True
         if store.snapshot().position >= position:
             return answer()
-        return self.workers.sync(task, Pending(partial(self._storage.await_commit, store, position), answer))
+        return self.workers.sync(task, Pending(partial(self._storage.pipeline.await_commit, store, position), answer))
 
 
 def _itself(result: StatementResult) -> StatementResult:

@@ -191,7 +191,7 @@ class Write:
         request, storage = self._origin.request or "", self._storage
 
         def read() -> tuple[Answered | None, str | None]:
-            found = storage.outcome(request)
+            found = storage.pipeline.outcome(request)
             commit = storage.history.commit_at(duplicate.first) if FINGERPRINT in request else None
             return found, commit and commit.changeset.origin and commit.changeset.origin.request
 

@@ -160,7 +160,7 @@ def _next_due_ns(database: Database) -> int | None:
         from memoradb.memory.retention.running import Retainer
 
         times.append(state.service(Retainer).next_due_ns())
-    database.storage.finish_purge()  # as closing would, so that the answer is about the next purge or compaction
+    database.storage.purging.finish()  # as closing would, so that the answer is about the next purge or compaction
     purger = database.storage.purger
     for due_us in (purger.due_us(), purger.compactor.due_us()):
         if due_us is not None:

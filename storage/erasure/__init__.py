@@ -5,4 +5,5 @@ then cleans its own files: ``purger`` schedules that, ``scrub`` rebuilds checkpo
 rewrites the log. ``register`` knows the copies, and how far each has followed. ``reused`` copes with the
 receipts of earlier releases, which may name a later element. A weekly purge also removes the nodes of
 ``storage.expunged``. ``compactor`` uses the same steps to give ordinary deletions a deadline.
+``purging`` connects all this to an engine.
 """

@@ -357,13 +357,13 @@ class Purger:
 
         engine = self._engine
         assert engine.checkpointer is not None
-        store = engine.private_store()
+        store = engine.follower.private_store()
         covered = self._covered(store)
         scrub(store, engine.checkpointer.give_way)
         for _ in range(int(PATIENCE_SECONDS / _SLICE_SECONDS) if self.job.is_started else 0):
-            if not engine.open_transactions() or self._stopping.wait(_SLICE_SECONDS):
+            if not engine.transactions.list_open() or self._stopping.wait(_SLICE_SECONDS):
                 break
-        engine.adopt(store)
+        engine.follower.adopt(store)
         return covered
 
     def _remove_questions(self) -> None:

@@ -403,6 +403,16 @@ class LogWriter:
 
     # --- durability
 
+    def metrics(self) -> dict[str, int | float]:
+        """Return the log's part of ``Engine.metrics``."""
+        return {
+            "log_bytes": self.bytes,
+            "log_syncs": self.syncs,
+            "durable_position": self.durable,
+            "log_segments": self.segments,
+            "log_archived_bytes": self.archive.compressed_bytes,
+        }
+
     def unsynced_seconds(self) -> float:
         """Return the age of the oldest record or new segment that waits for the disk, or 0. It takes no lock."""
         times = (self._unsynced_since, self._syncing_since, self._rolling_since)

@@ -23,6 +23,7 @@ from memoradb.core.concurrency.pieces import paced
 from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import Value
 
+from .. import invariants
 from ..graph.bitmaps import bitmap_of, contained
 from ..properties.blocks import LOOKED_UP_MAX, Block, Part, in_slot_order, spliced, split_layers
 from ..properties.overwrites import replaced
@@ -53,6 +54,8 @@ class BlockPatches(Mapping[int, Value]):
         def take_back() -> None:
             self.recent, self._layers, self._unsorted, self._unsorted_rows = before
             self.in_blocks -= added
+            if invariants.ENABLED:
+                self._check_slots()
 
         unsorted = (*self._unsorted, *self._recent_parts(), (slots.copy(), _plain(values)))  # callers reuse arrays
         self._unsorted_rows += len(self.recent) + len(slots)
@@ -62,7 +65,17 @@ class BlockPatches(Mapping[int, Value]):
         # Sorting drops the overwritten values, which would otherwise pile up in a loop.
         if len(unsorted) > UNSORTED_PARTS_MAX or self._unsorted_rows > 2 * len(self.in_blocks):
             self._sorted_layers()
+        if invariants.ENABLED:
+            self._check_slots()
         return take_back
+
+    def _check_slots(self) -> None:
+        in_parts = BitMap()
+        for layer in self._layers:
+            in_parts |= layer.members
+        for slots, _ in self._unsorted:
+            in_parts |= bitmap_of(slots)
+        assert in_parts == self.in_blocks, "in_blocks differs from the slots of the layers and parts"
 
     def _recent_parts(self) -> list[Part]:
         recent = self.recent

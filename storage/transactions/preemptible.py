@@ -13,7 +13,7 @@ from ..view import GraphWriter
 from .transaction import Transaction
 
 if TYPE_CHECKING:
-    from ..engine import Engine
+    from .registry import TransactionRegistry
 
 
 class PreemptibleTransaction(Transaction):
@@ -23,9 +23,9 @@ class PreemptibleTransaction(Transaction):
     """Whether ``keep_lock`` or ``end`` found that the lock had been taken."""
     _recorder: Recorder | None = None
 
-    def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
-        super().__init__(engine, snapshot)
-        self.store, self.position = engine.store, snapshot.position
+    def __init__(self, registry: TransactionRegistry, snapshot: Snapshot) -> None:
+        super().__init__(registry, snapshot)
+        self.store, self.position = registry.current.store, snapshot.position
 
     def record_reads(self) -> None:
         """Record reads, so that the transaction can commit after others have. Call this before the first read."""
@@ -41,10 +41,10 @@ class PreemptibleTransaction(Transaction):
         """Whether another writer has committed first and there is no read set to validate."""
         if self.store.position == self.position or self.reads is not None or not self.is_open:
             return False
-        return self.was_preempted or not self._engine.writer_lock.is_mine()
+        return self.was_preempted or not self._registry.writer_lock.is_mine()
 
     def keep_lock(self) -> bool:
-        if self._engine.writer_lock.keep():
+        if self._registry.writer_lock.keep():
             self.reads = None  # any commit since the snapshot was this thread's own import
             return True
         self.was_preempted = True
@@ -58,4 +58,4 @@ class PreemptibleTransaction(Transaction):
         if self.is_open:
             self.is_open = False
             if self.keep_lock():
-                self._engine.writer_lock.release()
+                self._registry.writer_lock.release()

@@ -47,8 +47,8 @@ from .validation import check_commit
 from .writer_queue import Turn
 
 if TYPE_CHECKING:
-    from ..engine import Engine
     from ..overlay.guests import Guests
+    from .registry import TransactionRegistry
 
 SMALL_COMMIT_BYTES: Final = 32 << 10
 """Log bytes that a commit of a few hundred changes may need besides its values."""
@@ -62,7 +62,7 @@ def check_begin(isolation: str, timeout_ms: int | None) -> None:
 
 
 def store_replaced() -> WriteConflict:
-    """Build the error for a transaction that began before ``Engine.replace_store``."""
+    """Build the error for a transaction that began before ``LogFollower.replace_store``."""
     return WriteConflict(
         "The state that the transaction read was replaced, by a cluster or a purge.", hint="Run it again."
     )
@@ -100,11 +100,11 @@ class Transaction:
     reads: ReadSet | None = None
     """The read set, or None if reads are not validated."""
     number = 0
-    """The number of an explicit transaction; see ``Engine.numbers``."""
+    """The number of an explicit transaction; see ``TransactionRegistry.numbers``."""
     principal: str | None = None
     """The name of the client that the transaction belongs to."""
     turn: Turn | None = None
-    """The turn of an auto-commit statement, which ``Engine.submit`` passes on before the wait for the disk."""
+    """The turn of an auto-commit statement, which ``CommitPipeline.submit`` passes on before the wait for the disk."""
     contender: Contender | None = None
     """Takes the turns of an explicit transaction."""
     is_fresh = False
@@ -116,15 +116,15 @@ class Transaction:
     used_ns = 0
     """The time that a server has spent on its statements, from which it estimates the cost of the commit."""
 
-    def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
-        self._engine = engine
+    def __init__(self, registry: TransactionRegistry, snapshot: Snapshot) -> None:
+        self._registry = registry
         self._start_at(snapshot)
         self.spaces = snapshot.spaces
         self.is_open = True
 
     def _start_at(self, snapshot: Snapshot) -> None:
         self.overlay = overlay = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
-        overlay.memory = self._engine.memory.share()
+        overlay.memory = self._registry.memory.share()
 
     @property
     def view(self) -> GraphWriter:
@@ -149,7 +149,8 @@ class Transaction:
     def fits_segment(self) -> bool:
         """Estimate whether a small commit fits into the log's segment. Starting the next one waits for the disk."""
         memory = self.overlay.memory
-        return not self._engine.would_sync(SMALL_COMMIT_BYTES + (0 if memory is None else 2 * memory.written))
+        written = 0 if memory is None else memory.written
+        return not self._registry.pipeline.would_sync(SMALL_COMMIT_BYTES + 2 * written)
 
     def try_commit_turn(self) -> bool:
         """Take the turn that the commit needs, if any. Return False if the commit would have to wait for it."""
@@ -176,7 +177,7 @@ class Transaction:
     def commit(self, wait: bool = True) -> Committed:
         """Make the changes durable, then visible. The transaction ends even if this fails.
 
-        Without ``wait``, the caller must withhold the result until its position is published; see ``Engine.submit``.
+        Without ``wait``, the caller must withhold the result until it is published; see ``CommitPipeline.submit``.
 
         Raises:
             WriteConflict: a concurrent commit changed data that this transaction wrote or read.
@@ -186,7 +187,7 @@ class Transaction:
             OutcomeUnknown: the changes are in the log, but its sync failed or outlasted the time limit.
         """
         self.check_open()
-        return self._engine.commit(self, wait)
+        return self._registry.pipeline.commit(self, wait)
 
     @property
     def has_changes(self) -> bool:
@@ -217,13 +218,13 @@ class Transaction:
         """Roll back after an error that ``depends_on_data``, and wait until the state that caused it is committed."""
         self.rollback()
         base = self.overlay.base
-        self._engine.await_state(base.store, base.position)
+        self._registry.pipeline.await_state(base.store, base.position)
 
     def end(self) -> None:
         """Close the transaction and release the writer lock. Idempotent."""
         if self.is_open:
             self.is_open = False
-            self._engine.writer_lock.release()
+            self._registry.writer_lock.release()
 
     def begin_statement(self) -> None:
         """Mark the start of a statement."""
@@ -250,12 +251,17 @@ class ExplicitTransaction(Transaction):
     """An optimistic multi-statement transaction. Another thread may expire it."""
 
     def __init__(
-        self, engine: Engine, snapshot: Snapshot, isolation: str, timeout_ms: int | None, deadline_ns: int | None
+        self,
+        registry: TransactionRegistry,
+        snapshot: Snapshot,
+        isolation: str,
+        timeout_ms: int | None,
+        deadline_ns: int | None,
     ) -> None:
         self._isolation = isolation.removesuffix(STATEMENT_CHECKS)
         self.checks_statements = self._isolation != isolation
-        super().__init__(engine, snapshot)
-        self.contender = self._contender = Contender(engine.contention)
+        super().__init__(registry, snapshot)
+        self.contender = self._contender = Contender(registry.contention)
         self.is_fresh = True
         self._timeout_ms = timeout_ms
         self._deadline_ns = deadline_ns
@@ -266,8 +272,8 @@ class ExplicitTransaction(Transaction):
         """Builds the error that tells the owner why the transaction was rolled back."""
         self._savepoints: dict[str, object] = {}
         """By name, oldest first."""
-        self.number = next(engine.numbers)
-        self.began_ns = engine.monotonic_ns()
+        self.number = next(registry.numbers)
+        self.began_ns = registry.clock.monotonic_ns()
 
     def _start_at(self, snapshot: Snapshot) -> None:
         super()._start_at(snapshot)
@@ -293,8 +299,8 @@ class ExplicitTransaction(Transaction):
             refusal.turn = turn.queue.number
             raise refusal
         self.check_open()
-        self._engine.await_applied()  # the previous holder passes the turn on before its commit is durable
-        snapshot = self._engine.snapshot(self.spaces)
+        self._registry.pipeline.await_applied()  # the previous holder passes the turn on before its commit is durable
+        snapshot = self._registry.current.snapshot(self.spaces)
         if snapshot.position == self.overlay.base.position:
             return False
         origin = self.origin
@@ -340,17 +346,17 @@ class ExplicitTransaction(Transaction):
         Raises:
             WriteConflict: it has, and later statements and the commit raise the same.
         """
-        engine = self._engine
+        registry = self._registry
         if self.guests is not None and self.overlay is not self.guests.host:
             return  # a guest sees only some of the changes, so its statement is checked when it has ended
-        if self.overlay.base.position == engine.store.position or not self.has_changes:
+        if self.overlay.base.position == registry.current.store.position or not self.has_changes:
             return
         changeset = self.overlay.changeset()
-        with engine.writer_lock.held(self.check_waiting):
+        with registry.writer_lock.held(self.check_waiting):
             try:
                 self.check_open()  # the store may have been replaced
                 with suppress(ConstraintError):  # a later statement may still add a missing property
-                    check_commit(engine.store, self, changeset)
+                    check_commit(registry.current.store, self, changeset)
             except WriteConflict as conflict:
                 self.abort(partial(copy, copy(conflict)))  # the traceback of the original refers to this transaction
                 raise
@@ -360,7 +366,7 @@ class ExplicitTransaction(Transaction):
 
     def check_committable(self) -> None:
         if self._deadline_ns is not None:
-            self.expire_if_due(self._engine.monotonic_ns())
+            self.expire_if_due(self._registry.clock.monotonic_ns())
         if self._aborted is not None:
             raise self._closed()
 
@@ -385,7 +391,7 @@ class ExplicitTransaction(Transaction):
             TransactionClosed: the transaction was committed or rolled back.
         """
         if self._deadline_ns is not None:
-            self.expire_if_due(self._engine.monotonic_ns())
+            self.expire_if_due(self._registry.clock.monotonic_ns())
         with self._guard:
             if not self.is_open:
                 raise self._closed()
@@ -399,7 +405,7 @@ class ExplicitTransaction(Transaction):
             TransactionClosed: another thread rolled the transaction back.
         """
         if self._deadline_ns is not None:
-            self.expire_if_due(self._engine.monotonic_ns())
+            self.expire_if_due(self._registry.clock.monotonic_ns())
         with self._guard:
             self._is_running = False
             if self.is_open:
@@ -434,7 +440,7 @@ class ExplicitTransaction(Transaction):
             if not self._is_running:
                 self._let_go()
         self._contender.release()
-        self._engine.forget(self)
+        self._registry.forget(self)
 
     def commit(self, wait: bool = True) -> Committed:
         with sections.CRITICAL:
@@ -444,10 +450,10 @@ class ExplicitTransaction(Transaction):
         self.begin_statement()
         outer = None
         try:
-            self._contender.take_commit_turn(self.overlay, waits=not self._engine.writer_lock.is_mine())
+            self._contender.take_commit_turn(self.overlay, waits=not self._registry.writer_lock.is_mine())
             if self._deadline_ns is not None:
-                outer = CURRENT.set(self._engine.limit_until(self._deadline_ns))
-            return self._engine.commit(self, wait)
+                outer = CURRENT.set(self._registry.limit_until(self._deadline_ns))
+            return self._registry.pipeline.commit(self, wait)
         finally:
             if outer is not None:
                 CURRENT.reset(outer)
@@ -464,7 +470,7 @@ class ExplicitTransaction(Transaction):
                 self._let_go()
         self._contender.release()
         if self._deadline_ns is not None:
-            self._engine.forget(self)
+            self._registry.forget(self)
 
     def _let_go(self) -> None:
         """Release the changes, the read set and the snapshot, so that undo can be pruned."""

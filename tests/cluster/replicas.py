@@ -80,7 +80,7 @@ class Pair:
         """Submit ``work`` as one transaction, and return its outcome."""
         with self.engine.begin(exclusive=True, origin=origin) as transaction:
             work(transaction.view)
-            return self.replica.outcome(self.engine.submit(transaction).position)
+            return self.replica.outcome(self.engine.pipeline.submit(transaction).position)
 
 
 class Replicas:
@@ -207,7 +207,7 @@ def joined(before: int = 20) -> Replicas:
     for value in range(before):
         with engine.begin(exclusive=True) as transaction:
             adding(value)(transaction.view)
-            engine.commit(transaction)
+            engine.pipeline.commit(transaction)
     engine.close()
     group = Replicas(1, disk)
     group.network = without_history

@@ -51,7 +51,7 @@ def erase(group: Replicas, id: int) -> None:
         slots = slots_of(view.nodes_with_label("Secret"))
         view.delete_nodes(slots, detach=True)
         view.record_erasure(Erasure(0, 0, None, None, view.base.store.nodes.ids_of(slots), slots[:0]))
-        group[id].engine.submit(transaction)
+        group[id].engine.pipeline.submit(transaction)
     group.settle()
 
 
@@ -126,7 +126,7 @@ def test_each_member_hides_and_purges_what_was_expunged_also_after_it_has_receiv
         ids = transaction.view.ids(Element.NODE, slots)
         transaction.view.delete_nodes(slots, detach=True)
         transaction.view.expunge(ids)
-        group[1].engine.submit(transaction)
+        group[1].engine.pipeline.submit(transaction)
     group.settle()
     group.wait(5)
     for pair in group.up.values():

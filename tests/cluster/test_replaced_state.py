@@ -41,8 +41,8 @@ def test_a_deposed_leader_ends_up_with_the_groups_past(by_checkpoint: bool, lost
         assert history.position_at(group.clock.now_ns() // 1_000) == engine.position
         with pytest.raises(DuplicateRequest):
             group[1].write(adding(1), Origin(request="kept", after=1))
-        kept = engine.outcome("kept")
+        kept = engine.pipeline.outcome("kept")
         assert (kept.position, kept.answer) == (first.result(0), b"yes")
-        assert engine.outcome("lost", 1) is None
+        assert engine.pipeline.outcome("lost", 1) is None
         group.restart(1)
         group.wait(100)

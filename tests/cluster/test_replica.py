@@ -82,7 +82,7 @@ def test_a_write_that_changes_nothing_is_marked_on_all_members_and_conflicts_aft
         group.settle()
         group.elect(2)
         with pytest.raises(WriteConflict):
-            group[2].engine.submit(late)
+            group[2].engine.pipeline.submit(late)
         late.rollback()
     for member in group.up.values():
         assert not list(committed_changes(member.engine, position))
@@ -162,13 +162,13 @@ def test_a_follower_that_catches_up_does_so_in_pieces(monkeypatch: pytest.Monkey
     group.write(1, *range(30))
     sizes: list[int] = []
     engine = group[3].engine
-    follow = engine.follow
+    follow = engine.follower.follow
 
     def watched(changes: list[tuple[int, int, int, bytes]]) -> None:
         sizes.append(sum(len(payload) for *_, payload in changes))
         follow(changes)
 
-    monkeypatch.setattr(engine, "follow", watched)
+    monkeypatch.setattr(engine.follower, "follow", watched)
     group.cut = set()
     group.wait(5)
     assert values(group[3]) == list(range(30))

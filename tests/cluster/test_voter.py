@@ -297,7 +297,7 @@ def test_a_single_database_continues_as_the_first_member() -> None:
     engine = Engine.open(PATH, vfs=disk, new_uuid=lambda: GRAPH, background=False)
     with engine.begin(exclusive=True) as transaction:
         adding(1)(transaction.view)
-        engine.commit(transaction)
+        engine.pipeline.commit(transaction)
     engine.close()
     group = Replicas(1, disk)
     group.elect(1).voter.change(Change((learner(2),)))

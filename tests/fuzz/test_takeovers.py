@@ -36,7 +36,7 @@ PLANTED = {
     "reads are not confirmed": ("bucket.owner.Owner.confirm", lambda _: None),
     "commits do not wait for the store": ("bucket.owner.Owner.wait", lambda _, position: position),
     "no listing follows a commit": ("backup.repository.Repository.confirm", without_listing),
-    "retries are not recognised": ("storage.engine.Engine._check_new", lambda *_: None),
+    "retries are not recognised": ("storage.transactions.commit_pipeline.CommitPipeline.check_new", lambda *_: None),
 }
 
 

@@ -121,8 +121,8 @@ def test_a_request_is_found_with_its_answer(db):
         options = Options(origin=Origin(request=str(number)), answer=lambda result: str(result.row_count).encode())
         db.execute("UNWIND range(1, $n) AS i CREATE (a:A) RETURN a", {"n": number}, options=options)
     db.execute("CREATE (:A)")
-    found = db.storage.outcome("3")
-    assert (found.transaction, found.answer, db.storage.outcome("9")) == (4, b"3", None)
+    found = db.storage.pipeline.outcome("3")
+    assert (found.transaction, found.answer, db.storage.pipeline.outcome("9")) == (4, b"3", None)
 
 
 def test_a_request_that_failed_was_not_answered(db):
@@ -136,7 +136,7 @@ def test_a_request_that_failed_was_not_answered(db):
 
     with pytest.raises(ValueError):  # noqa: PT011
         db.execute("CREATE (:A {x: 2})", options=Options(origin=Origin(request="1"), answer=fail))
-    assert db.storage.outcome("1") is None
+    assert db.storage.pipeline.outcome("1") is None
     assert db.execute("MATCH (a:A) RETURN count(*)").value() == 1
 
 
@@ -146,15 +146,15 @@ def test_an_answer_that_is_too_large_is_not_kept_and_the_request_is_known(db):
     with db.transaction(origin=Origin(request="2")) as tx:
         tx.execute("CREATE (:A)")
         tx.origin = Origin(request="2", answer=b"yes")
-    assert db.storage.outcome("1").answer is None
-    assert db.storage.outcome("2").answer == b"yes"
+    assert db.storage.pipeline.outcome("1").answer is None
+    assert db.storage.pipeline.outcome("2").answer == b"yes"
 
 
 def test_a_request_is_known_after_the_database_was_opened_again(tmp_path):
     with memoradb.open(tmp_path / "graph") as db:
         db.execute("CREATE (:A)", options=Options(origin=Origin(request="1"), answer=lambda result: b"yes"))
     with memoradb.open(tmp_path / "graph") as db:
-        assert db.storage.outcome("1").answer == b"yes"
+        assert db.storage.pipeline.outcome("1").answer == b"yes"
 
 
 def test_a_request_is_known_where_the_past_is_forgotten():
@@ -162,7 +162,7 @@ def test_a_request_is_known_where_the_past_is_forgotten():
         for number in range(50):
             db.query_engine.clock.advance(1_000_000)
             db.execute("CREATE (:A)", options=Options(origin=Origin(request=str(number))))
-        assert (db.storage.outcome("49").transaction, db.storage.outcome("1").position) == (50, 2)
+        assert (db.storage.pipeline.outcome("49").transaction, db.storage.pipeline.outcome("1").position) == (50, 2)
 
 
 def test_a_model_reads_the_reason_of_a_commit_that_has_nothing_to_do_with_what_is_hidden(db):

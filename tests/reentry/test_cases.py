@@ -241,8 +241,8 @@ def test_a_merge_that_ends_before_a_commit_is_published_reaches_the_readers(tmp_
             transaction.view.create_nodes(1, ["A"], {})
             committed = transaction.commit(wait=False)
         assert engine.snapshot().position < committed.position
-        engine.settle()
-        engine.await_commit(engine.store, committed.position)
+        engine.maintenance.settle()
+        engine.pipeline.await_commit(engine.store, committed.position)
         assert engine.snapshot().position == committed.position
         assert [state.delta.count for state in engine.snapshot()._adjacency.values()] == [0]
 

@@ -14,8 +14,8 @@ import memoradb
 from memoradb.core import errors, outcomes
 from memoradb.core.limits import SEGMENT_BYTES_FIRST
 from memoradb.fuzz.histories import Log, Operation, check_linearizable, outcome_of, outcomes_of_batches
-from memoradb.storage import engine
 from memoradb.storage.log import sync_watch
+from memoradb.storage.transactions import commit_pipeline
 from tests.backup.sites import Store
 from tests.bucket.served import client as stored_client
 from tests.server.served import serve
@@ -168,7 +168,7 @@ def test_writes_end_while_a_new_segment_hangs(tmp_path, disk, impatient, way):
     with opened(tmp_path, way) as (served, client):
         impatient()
         with disk.hanging():
-            while not served.database.storage.would_sync(0):
+            while not served.database.storage.pipeline.would_sync(0):
                 assert outcome(alone, client, CREATE, {"k": os.urandom(SEGMENT_BYTES_FIRST)}, LIMIT_MS) == "failed"
             for write in (alone, in_transaction):
                 assert outcome(write, client, CREATE, {"k": 1}, LIMIT_MS) == "failed"
@@ -211,7 +211,7 @@ def test_running_out_of_memory_after_the_append_is_no_refusal(tmp_path, monkeypa
         raise MemoryError
 
     with memoradb.open(tmp_path) as database, monkeypatch.context() as patch:
-        patch.setattr(engine, "apply", apply)
+        patch.setattr(commit_pipeline, "apply", apply)
         assert outcome(alone, database, CREATE, {"k": 1}) == "unknown"
     with memoradb.open(tmp_path) as database:
         assert database.execute(KEYS).column("k") == [1]

@@ -14,7 +14,7 @@ import memoradb
 from memoradb import ConfigurationError, DatabaseClosed
 from memoradb.core.clock import ManualClock
 from memoradb.sharing.holder import holder_of
-from memoradb.storage.engine import Engine
+from memoradb.storage.transactions.commit_pipeline import CommitPipeline
 from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 from tests.windows.skips import needs_symlinks
@@ -204,14 +204,14 @@ def test_what_came_from_a_dropped_handle_keeps_the_engine_open(store, kept):
 
 
 def test_a_handle_that_is_collected_during_a_commit_closes_after_it(store, tmp_path, monkeypatch):
-    other_store, write = tmp_path / "other", Engine._write
+    other_store, write = tmp_path / "other", CommitPipeline._write
     dropped = [memoradb.open(store), memoradb.open(other_store)]
 
     def drop_and_write(*arguments):
         dropped.clear()
         return write(*arguments)
 
-    monkeypatch.setattr(Engine, "_write", drop_and_write)
+    monkeypatch.setattr(CommitPipeline, "_write", drop_and_write)
     memoradb.open(store).execute("CREATE ()")
     eventually(lambda: not is_open(store) and not is_open(other_store))
     with memoradb.open(store) as db:

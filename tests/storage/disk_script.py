@@ -74,7 +74,7 @@ class Script:
         elif kind < 0.07:
             engine.rest()
         elif kind < 0.09:
-            engine.settle()
+            engine.maintenance.settle()
         elif kind < 0.12:
             with engine.begin() as abandoned:
                 abandoned.view.create_nodes(3, ["A"], {})

@@ -30,7 +30,7 @@ def closed() -> MemoryVfs:
     engine = open_engine(vfs)
     commit(engine, lambda view: view.create_nodes(2, ["Tail"], {}))
     engine.rest()
-    engine._idle = None
+    engine.maintenance._idle = None
     engine._sequencer.close()  # like a crash while idle: a superblock is written, but no checkpoint
     assert engine._lock is not None
     engine._lock.release()

@@ -342,7 +342,8 @@ def test_an_abandoned_transaction_leaves_a_hole_in_the_ids() -> None:
 
 
 @pytest.mark.parametrize(
-    "step", ["log.groups.GroupLog.append", "history.log_records.LogRecords.append", "engine.apply"]
+    "step",
+    ["log.groups.GroupLog.append", "history.log_records.LogRecords.append", "transactions.commit_pipeline.apply"],
 )
 def test_a_commit_that_fails_once_it_is_in_the_log_stops_the_engine_and_is_there_after_opening(
     monkeypatch: pytest.MonkeyPatch, step: str
@@ -420,7 +421,7 @@ def test_after_a_bulk_load_readers_get_the_folded_base() -> None:
 
     commit(engine, load)
     before = engine.snapshot()
-    engine.settle()
+    engine.maintenance.settle()
     state = engine.snapshot().adjacency_state("R")
     assert state is not None and state.delta.count == 0 and state.outgoing.rows == 100
     assert engine.snapshot() is not before and engine.position == 1

@@ -35,10 +35,10 @@ def test_commits_with_origins_are_merged_and_reach_the_feed_without_the_log(monk
     leader, follower = an_engine(*["CREATE (:A {n: 1})"] * 8), an_engine()
     follower.store.keep_requests()
     monkeypatch.delattr(replay, "apply")
-    follower.follow(log_of(leader))
+    follower.follower.follow(log_of(leader))
     assert follower.store.state_hash() == leader.store.state_hash()
     assert [commit.transaction for commit in follower.history.changes(5)] == [6, 7, 8]
-    assert follower.outcome("3").position == 4
+    assert follower.pipeline.outcome("3").position == 4
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])
@@ -48,12 +48,12 @@ def test_a_follower_builds_a_large_index_in_the_background(is_replaced):
     )
     follower, go = Engine.open(None), threading.Event()
     if is_replaced:
-        follower.replace_store(state_of(an_engine()))
+        follower.follower.replace_store(state_of(an_engine()))
     follower.store.builder.pace = lambda _: go.wait(60)
-    follower.follow(log_of(leader))
-    assert not follower.await_indexes("i", 0)
+    follower.follower.follow(log_of(leader))
+    assert not follower.maintenance.await_indexes("i", 0)
     go.set()
-    assert follower.await_indexes("i", 60)
+    assert follower.maintenance.await_indexes("i", 60)
     follower.close()
 
 
@@ -61,15 +61,15 @@ def test_plans_of_the_old_store_are_not_used_for_the_new_one():
     nodes, text = "UNWIND range(1, 500) AS n CREATE (:A {n: n})", "MATCH (a:A {n: 7}) RETURN a.n"
     queries = QueryEngine(engine := an_engine(nodes, "CREATE INDEX i FOR (a:A) ON a.n"))
     assert queries.execute(text).row_count == 1
-    engine.replace_store(state_of(an_engine(nodes, "CREATE INDEX i FOR (a:A) ON a.other")))
+    engine.follower.replace_store(state_of(an_engine(nodes, "CREATE INDEX i FOR (a:A) ON a.other")))
     assert queries.execute(text).row_count == 1
 
 
-@pytest.mark.parametrize("begin", [Engine.begin, Engine.begin_preemptible])
+@pytest.mark.parametrize("begin", [Engine.begin, lambda engine: engine.transactions.begin_preemptible()])
 def test_an_open_transaction_ends_with_a_retryable_error(begin):
     queries = QueryEngine(engine := an_engine("CREATE ()"))
     queries.execute("CREATE ()", transaction=(transaction := begin(engine)))
-    replacing = threading.Thread(target=engine.replace_store, args=(state_of(engine),))
+    replacing = threading.Thread(target=engine.follower.replace_store, args=(state_of(engine),))
     replacing.start()
     replacing.join()
     with pytest.raises(WriteConflict):
@@ -82,10 +82,12 @@ def test_an_open_transaction_ends_with_a_retryable_error(begin):
 def test_an_overwritten_commit_is_neither_acknowledged_nor_checkpointed():
     for is_checkpoint in (False, True):
         engine, other = an_engine(), state_of(an_engine("CREATE (:Other)"))
-        engine._sequencer.wait = lambda position, engine=engine, other=other: engine.replace_store(other) or position
+        engine._sequencer.wait = lambda position, engine=engine, other=other: (
+            engine.follower.replace_store(other) or position
+        )
         QueryEngine(engine).execute("CREATE (:Lost)", transaction=(transaction := engine.begin()))
         if is_checkpoint:
-            engine.submit(transaction)
+            engine.pipeline.submit(transaction)
         with pytest.raises(OutcomeUnknown):
             engine.checkpoint() if is_checkpoint else transaction.commit()
         assert (engine.snapshot().labels(), engine.checkpointer.count) == (["Other"], 0)

@@ -40,7 +40,7 @@ def add_batch(db, kind, first):
     if kind in FILLED:
         unique = FILLED[kind]._replace(expression="row.value" if kind == "vector" else "row.value + ' ' + row.id")
         create(db, unique, range(first, first + BATCH))
-        db.storage.settle()
+        db.storage.maintenance.settle()
     else:
         padded = KINDS[kind]._replace(expression=f"{KINDS[kind].expression}, body: row.id + '{'x' * 2_000}'")
         create(db, padded, range(first, first + BATCH))

@@ -10,10 +10,10 @@ import memoradb
 from memoradb.core.columnar.columns import lift
 from memoradb.core.errors import DiskFull, MemQLError, SnapshotTooOld, WriteConflict
 from memoradb.storage.disk.vfs_memory import Fault, MemoryVfs
-from memoradb.storage.engine import Engine
 from memoradb.storage.index import text_index
 from memoradb.storage.properties.undo import RECORD_BYTES
 from memoradb.storage.text.settings import Settings
+from memoradb.storage.transactions.commit_pipeline import CommitPipeline
 from memoradb.storage.view import Element, IndexKind
 from tests.storage.reachable import reachable_bytes
 from tests.storage.work import calls_to
@@ -83,7 +83,7 @@ def test_there_is_no_call_for_each_value(schema: str | None, change: str) -> Non
 def test_texts_are_analysed_before_the_writer_lock_is_taken(
     schema: str, label: str, change: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    write = Engine._write
+    write = CommitPipeline._write
     analysed = []
 
     def counting(*arguments: object) -> object:
@@ -95,7 +95,7 @@ def test_texts_are_analysed_before_the_writer_lock_is_taken(
     with memoradb.open() as db:
         db.execute(LOAD, {"count": COUNT})
         db.execute(f"CREATE {schema % label}")
-        monkeypatch.setattr(Engine, "_write", counting)
+        monkeypatch.setattr(CommitPipeline, "_write", counting)
         db.execute(f"MATCH (n:A) {change}")
         assert analysed == [0]
         assert not any(found.verify(db.storage.store) for found in db.storage.store.indexes.values())

@@ -14,9 +14,9 @@ from memoradb.core.concurrency import sections
 from memoradb.core.errors import Cancelled, ConstraintError
 from memoradb.database import Database, open_here
 from memoradb.memql.options import Options
-from memoradb.storage import engine as engine_module
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.populating import PopulatingIndex
+from memoradb.storage.transactions import commit_pipeline
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.memql.meanwhile import Hook, elsewhere
@@ -170,8 +170,8 @@ def test_vectors_added_together_equal_those_added_singly(similarity: str) -> Non
 
 
 def test_a_checkpoint_is_due_by_the_cost_of_replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    clock, apply = ManualClock(), engine_module.apply
-    monkeypatch.setattr(engine_module, "apply", lambda *arguments: (clock.advance(400_000_000), apply(*arguments)))
+    clock, apply = ManualClock(), commit_pipeline.apply
+    monkeypatch.setattr(commit_pipeline, "apply", lambda *arguments: (clock.advance(400_000_000), apply(*arguments)))
     engine = Engine.open(str(tmp_path), clock=clock, background=False)
     for commits in range(1, 8):
         write(engine)

@@ -69,7 +69,7 @@ class Storage(RuleBasedStateMachine):
 
     @rule()
     def settle(self) -> None:
-        self.world.engine.settle()
+        self.world.engine.maintenance.settle()
 
     @rule()
     def keep_a_snapshot(self) -> None:

@@ -249,7 +249,7 @@ def test_readers_and_a_writer_that_run_freely(monkeypatch: pytest.MonkeyPatch) -
         for i in range(80):
             commit(engine, random_change(choice))
             if i % 30 == 20:
-                engine.settle()
+                engine.maintenance.settle()
     finally:
         stop.set()
         for thread in threads:

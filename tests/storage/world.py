@@ -173,7 +173,7 @@ class World:
         choice, engine = self.choice, self.engine
         match choice.randrange(8):
             case 0:
-                engine.settle()
+                engine.maintenance.settle()
             case 1:
                 engine.checkpoint()
             case 2:

@@ -80,7 +80,7 @@ class EngineProcess:
             slots = view.create_nodes(1, [label, "Value"], {"value": lift([command.value])})
             if before:
                 view.create_relationships("AFTER", slots, np.array([before.max()], np.int64), {})
-            attempts.append(Attempt(command, engine.submit(transaction).position, previous))
+            attempts.append(Attempt(command, engine.pipeline.submit(transaction).position, previous))
         return attempts[-1]
 
     def read(self, key: int, done: Seen) -> None:

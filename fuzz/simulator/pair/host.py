@@ -264,7 +264,7 @@ class StorageHost:
     def _connect(self) -> None:
         if self.engine is None:
             replica = Replica(self.vfs, PATH, self.node.id, GRAPH, self.node, history=self._cluster.scenario.history)
-            replica.engine.random = SeededRandom(self.node.id)
+            replica.engine.pipeline.random = SeededRandom(self.node.id)
             self.engine, self.is_stalled = EngineProcess(self._cluster, replica), False
         self.engine.replica.connect(next(self._sessions))
         self._send(self._to_voter, self.engine.replica.take())

@@ -445,7 +445,11 @@ class Syncer:
         storage = self._storage
         origin = _OPTIONS.origin
         try:
-            with storage.begin(origin=origin) if optimistic else storage.begin_maintenance(origin) as transaction:
+            with (
+                storage.begin(origin=origin)
+                if optimistic
+                else storage.transactions.begin_maintenance(origin) as transaction
+            ):
                 with self._layer.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
                     result = work(Call(context, self._layer))
                 if commits:

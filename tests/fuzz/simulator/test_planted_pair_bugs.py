@@ -29,7 +29,7 @@ from memoradb.fuzz.simulator.campaign import run
 from memoradb.fuzz.simulator.faults import Fault
 from memoradb.fuzz.simulator.scenario import Scenario
 from memoradb.fuzz.simulator.schedule import MILLISECOND, SECOND
-from memoradb.storage.engine import Engine
+from memoradb.storage.following import LogFollower
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.store.requests import RequestTable
 
@@ -124,7 +124,11 @@ def a_write_is_acknowledged_when_it_is_proposed(plant: Plant) -> None:
 
 @exposed_by()
 def readers_see_a_change_before_its_commit(plant: Plant) -> None:
-    plant(Replica, "outcome", lambda right, self, position: self.engine.publish(position) or right(self, position))
+    plant(
+        Replica,
+        "outcome",
+        lambda right, self, position: self.engine.pipeline.publish(position) or right(self, position),
+    )
 
 
 @exposed_by("exile", "killed voter", first=3)
@@ -205,7 +209,9 @@ def records_that_did_not_fit_count_as_written(plant: Plant) -> None:
 
 @exposed_by("partition", "partition", compact=1, first=1)
 def an_engine_does_not_load_an_installed_checkpoint(plant: Plant) -> None:
-    plant(Engine, "replace_store", lambda right, self, store, checkpointed=None: checkpointed or right(self, store))
+    plant(
+        LogFollower, "replace_store", lambda right, self, store, checkpointed=None: checkpointed or right(self, store)
+    )
 
 
 @exposed_by("partition", "partition", compact=5, pause_us=20 * MILLISECOND, first=1)

@@ -104,8 +104,8 @@ def test_after_random_edits_the_index_equals_a_rebuilt_one_for_every_reader(seed
             # Replay, without the memory layer, must outdate what the checkpoint has.
             for _ in range(12):
                 edit(db, chance)
-            db.storage.settle()
-            assert_as_computed(db.storage.private_store().snapshot())
+            db.storage.maintenance.settle()
+            assert_as_computed(db.storage.follower.private_store().snapshot())
         with memoradb.open(path) as db:
             assert_whole(db)
 
@@ -116,7 +116,7 @@ def test_a_replayed_batch_outdates_entries_too(tmp_path):
         db.checkpoint()
         for number in range(8):
             db.execute("MATCH (m:Memory {content: $text}) SET m.importance = 1", {"text": f"Trip {number}"})
-        assert assert_as_computed(db.storage.private_store().snapshot()) == 22
+        assert assert_as_computed(db.storage.follower.private_store().snapshot()) == 22
 
 
 def test_entries_read_nothing_that_the_rules_lack(monkeypatch):

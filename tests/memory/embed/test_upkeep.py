@@ -133,7 +133,7 @@ def test_vectors_do_not_take_the_lock_from_a_long_write(db: memoradb.Database, m
     monkeypatch.setattr("memoradb.storage.transactions.writer_lock.SLICE_SECONDS", 0)
     db.memory.store("one")
     thread = threading.Thread(target=VectorUpkeep(db, FunctionEmbedder(lengths)).step)
-    with db.storage.begin_preemptible() as long:
+    with db.storage.transactions.begin_preemptible() as long:
         thread.start()
         while thread.is_alive() and not db.storage.writer_lock.waiting:
             thread.join(0.001)

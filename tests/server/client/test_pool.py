@@ -88,7 +88,7 @@ def test_a_dropped_transaction_gives_its_connection_back(url):
 def test_closing_rolls_back_the_transactions_of_all_connections(url, server):
     with memoradb.connect(url) as client:
         held = [client.begin() for _ in range(3)]
-    eventually(lambda: not server.database.storage.open_transactions())
+    eventually(lambda: not server.database.storage.transactions.list_open())
     with pytest.raises(DatabaseClosed):
         held[0].commit()
 

@@ -46,7 +46,7 @@ def test_ctrl_c_leaves_no_transaction_open_that_was_beginning(served: Served, mo
     with memoradb.connect(served.wire_url) as client:
 
         def ctrl_c() -> Any:
-            eventually(served.database.storage.open_transactions)
+            eventually(served.database.storage.transactions.list_open)
             raise KeyboardInterrupt
 
         with monkeypatch.context() as patch:
@@ -54,7 +54,7 @@ def test_ctrl_c_leaves_no_transaction_open_that_was_beginning(served: Served, mo
             with pytest.raises(KeyboardInterrupt):
                 client.begin()
         assert client.execute("RETURN 5").value() == 5
-        eventually(lambda: not served.database.storage.open_transactions())
+        eventually(lambda: not served.database.storage.transactions.list_open())
 
 
 @pytest.mark.parametrize("old", [None, "client", "server"])

@@ -16,9 +16,9 @@ from memoradb.server.request import Request
 from memoradb.server.running import on_loop
 from memoradb.server.running.short_statements import SHORT_CHANGES_MAX
 from memoradb.server.session import Session
-from memoradb.storage.engine import Engine
 from memoradb.storage.index.rebuilt import RebuiltIndex
 from memoradb.storage.log.writer import LogWriter
+from memoradb.storage.transactions.commit_pipeline import CommitPipeline
 from tests.waiting import eventually_async
 
 ADD = "MATCH (c:Counter) SET c.n = c.n + 1 RETURN c.n"
@@ -169,7 +169,7 @@ def test_a_commit_that_must_first_build_an_index_runs_in_a_worker(tmp_path, monk
 @pytest.mark.parametrize("transaction", [None, 1])
 @pytest.mark.parametrize("statements", [1, 4])
 def test_a_large_commit_runs_in_a_worker_however_quick_its_statements_are(monkeypatch, transaction, statements):
-    text, sizes_on_loop, submit = "UNWIND range(1, $n) AS i CREATE () RETURN count(*)", [], Engine.submit
+    text, sizes_on_loop, submit = "UNWIND range(1, $n) AS i CREATE () RETURN count(*)", [], CommitPipeline.submit
     count = (SHORT_CHANGES_MAX + 4) // statements
 
     def noting_submit(engine, own):
@@ -179,7 +179,7 @@ def test_a_large_commit_runs_in_a_worker_however_quick_its_statements_are(monkey
 
     async def run():
         async with served(None) as (session, _):
-            monkeypatch.setattr(Engine, "submit", noting_submit)
+            monkeypatch.setattr(CommitPipeline, "submit", noting_submit)
             for _ in range(2):
                 await ask(session, text, parameters={"n": 2})
             await session.begin(Request(transaction=1))
@@ -206,7 +206,7 @@ def test_a_large_commit_runs_in_a_worker_however_quick_its_statements_are(monkey
     ],
 )
 def test_a_commit_of_few_but_long_values_runs_in_a_worker(monkeypatch, transaction, change, length, leaves):
-    text, threads, submit = f"MATCH (d:Doc {{k: $k}})-->(old) {change} RETURN 1", [], Engine.submit
+    text, threads, submit = f"MATCH (d:Doc {{k: $k}})-->(old) {change} RETURN 1", [], CommitPipeline.submit
 
     async def run():
         async with served(None) as (session, core):
@@ -216,7 +216,7 @@ def test_a_commit_of_few_but_long_values_runs_in_a_worker(monkeypatch, transacti
             for k, value in enumerate(["a", "b", "c" * length]):
                 execute("CREATE (:Doc {k: $k, text: $text})-[:R]->(:Listed {text: $text})", {"k": k, "text": value})
             monkeypatch.setattr(
-                Engine, "submit", lambda *given: threads.append(threading.get_ident()) or submit(*given)
+                CommitPipeline, "submit", lambda *given: threads.append(threading.get_ident()) or submit(*given)
             )
             for k in range(3):
                 if transaction:

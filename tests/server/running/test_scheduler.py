@@ -23,7 +23,7 @@ from memoradb.server.running.scheduler import (
     Scheduler,
     Task,
 )
-from memoradb.storage import engine
+from memoradb.storage.transactions import commit_pipeline
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 
@@ -271,7 +271,7 @@ def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> 
 @pytest.mark.parametrize("is_long", [False, True])
 def test_a_commit_is_whole_and_pauses_if_long_but_cannot_be_stopped(tmp_path, monkeypatch, is_long) -> None:
     machine, pauses = Machine(), []
-    task, apply = machine.task(), engine.apply
+    task, apply = machine.task(), commit_pipeline.apply
 
     def disturbed(*arguments) -> None:
         task.cancel()
@@ -282,7 +282,7 @@ def test_a_commit_is_whole_and_pauses_if_long_but_cannot_be_stopped(tmp_path, mo
         apply(*arguments)
         pauses.append(machine.clock.monotonic_ns() - before)
 
-    monkeypatch.setattr(engine, "apply", disturbed)
+    monkeypatch.setattr(commit_pipeline, "apply", disturbed)
     rows = [{"id": i, "name": f"name {i}"} for i in range(5_000)]
     with memoradb.open(str(tmp_path / "data")) as database:
         text = "UNWIND $rows AS r CREATE (:Imported {id: r.id, name: r.name})"

@@ -14,7 +14,7 @@ from memoradb.server.options import RequestOptions, restricted, to_headers
 from memoradb.server.request import Request
 from memoradb.server.running.attempts import OUTDATED
 from memoradb.server.running.writes import Write, identified
-from memoradb.storage.engine import Engine
+from memoradb.storage.transactions.commit_pipeline import CommitPipeline
 from tests.server.served import serve
 
 CREATE = "CREATE (n:Note {text: $text}) RETURN n.space AS space, rand() AS chance"
@@ -168,7 +168,7 @@ def test_a_commit_that_was_ruled_out_stays_lost(served):
 def test_no_outcome_is_told_before_it_is_durable_and_a_leader_could_ask_its_majority(
     served, monkeypatch, statement, is_repeated, expected
 ):
-    steps, commit, position = [], Engine.commit, served.database.storage.position + 1
+    steps, commit, position = [], CommitPipeline.commit, served.database.storage.position + 1
 
     async def committed(_, at):
         is_durable = served.database.storage.position >= at
@@ -185,7 +185,7 @@ def test_no_outcome_is_told_before_it_is_durable_and_a_leader_could_ask_its_majo
     monkeypatch.setattr(Write, "_committed", committed)
     monkeypatch.setattr(Write, "_confirm", confirm)
     monkeypatch.setattr(Write, "_check_leads", lambda _: steps.append("check_leads"))
-    monkeypatch.setattr(Engine, "commit", committing)
+    monkeypatch.setattr(CommitPipeline, "commit", committing)
     options = RequestOptions(key=next(KEYS), repeated=is_repeated)
     if statement is None:
         name = served.request("POST", "/api/v1/transactions", {}).json()["id"]
@@ -206,5 +206,5 @@ def test_a_repetition_whose_first_outcome_cannot_be_read_is_in_doubt(served, mon
 
     options = RequestOptions(key=next(KEYS))
     send(served, options)
-    monkeypatch.setattr(served.database.storage, "outcome", outcome)
+    monkeypatch.setattr(served.database.storage.pipeline, "outcome", outcome)
     assert send(served, options).json()["error"] == "OutcomeUnknown"

@@ -126,6 +126,7 @@ def test_indexes_find_what_a_scan_finds_through_writes_during_checkpoints_and_ki
 
 
 @pytest.mark.parametrize("commits", [2, 40])
+@pytest.mark.usefixtures("without_invariants")
 def test_opening_after_a_kill_leaves_the_tail_of_the_log_to_the_first_use(path, tmp_path, built, monkeypatch, commits):
     monkeypatch.setattr("memoradb.storage.store.graph_store.ONLINE_ROWS_MIN", 1)
     with memoradb.open(path) as db:

@@ -342,6 +342,6 @@ def test_a_reader_that_meets_the_writer_in_the_middle_of_a_batch_sees_its_snapsh
                 published = engine.snapshot()
                 model = deepcopy(writer.model)
                 with monkeypatch.context() as patch:
-                    patch.setattr("memoradb.storage.engine.apply", interrupted)
+                    patch.setattr("memoradb.storage.transactions.commit_pipeline.apply", interrupted)
                     commit(engine, writer, [change])
             engine.close()

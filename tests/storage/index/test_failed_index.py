@@ -63,7 +63,7 @@ def test_a_follower_goes_on_behind_an_index_that_it_cannot_make() -> None:
     changes = Changeset(create_indexes=(UNMAKEABLE[0], index("good", IndexKind.FULLTEXT, "M", "u", analyzer="english")))
     node = NewNodes(1, 1, ("M",), {"u": lift(["a text"])})
     follower = Engine.open(None, new_uuid=lambda: UUID, background=False)
-    follower.follow([(1, 1, 0, encode(changes)), (2, 2, 0, encode(Changeset(new_nodes=(node,))))])
+    follower.follower.follow([(1, 1, 0, encode(changes)), (2, 2, 0, encode(Changeset(new_nodes=(node,))))])
     check_engine(follower, 1)
 
 

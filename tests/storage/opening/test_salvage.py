@@ -36,7 +36,7 @@ def a_database(commits: int = 60) -> tuple[MemoryVfs, list[bytes]]:
         found.append(engine.store.state_hash())
         if i == commits // 2:
             engine.checkpoint()
-    engine._idle = None
+    engine.maintenance._idle = None
     engine._sequencer.close()  # like a crash while idle: a superblock but no final checkpoint
     assert engine._lock is not None
     engine._lock.release()

@@ -49,6 +49,7 @@ def fill(db) -> None:
 
 
 @pytest.mark.parametrize(("name", "new"), list(product("tu", [None, ["other"]])))
+@pytest.mark.usefixtures("without_invariants")
 def test_a_wrong_or_missing_entry_is_found(name: str, new) -> None:
     with memoradb.open(None) as db:
         fill(db)

@@ -63,7 +63,7 @@ def test_the_layout_does_not_matter() -> None:
     )
     assert changed.store.columns[Element.NODE]["x"].form != plain.store.columns[Element.NODE]["x"].form
     assert changed.store.state_hash() == plain.store.state_hash()
-    changed.settle()
+    changed.maintenance.settle()
     assert changed.store.state_hash() == plain.store.state_hash()
 
 

@@ -242,7 +242,7 @@ def test_without_a_background_an_index_is_there_at_once() -> None:
         transaction.overlay.create_nodes(30_000, ["P"], {"a": ListColumn(list(range(30_000)))})
         transaction.overlay.create_index(IndexDefinition("plain", IndexKind.RANGE, Element.NODE, ("P",), ("a",)))
         transaction.commit()
-    assert engine.snapshot().index_state("plain").is_online and engine.await_indexes(None, 0)
+    assert engine.snapshot().index_state("plain").is_online and engine.maintenance.await_indexes(None, 0)
     assert np.array_equal(engine.snapshot().index_search("plain", Keys((77,))), [77])
     engine.close()
 

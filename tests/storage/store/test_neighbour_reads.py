@@ -69,7 +69,7 @@ def play(path, chance):
                 db.close()
                 db, views = memoradb.open(path, durability="relaxed"), []
             case 2:
-                db.storage.adopt(db.storage.private_store())  # as a purge does
+                db.storage.follower.adopt(db.storage.follower.private_store())  # as a purge does
             case 3:
                 db.execute("MATCH (n {k: $k}) SET n.space = 'other'", {"k": chance.randrange(2, 20)})
             case 4:

@@ -5,11 +5,11 @@ import pytest
 import memoradb
 from memoradb.core.columnar.columns import ListColumn, TypedColumn
 from memoradb.memql.options import Options
-from memoradb.storage import engine
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.properties import dictionary
 from memoradb.storage.properties.forms import codes_of
 from memoradb.storage.store.prepared import prepared
+from memoradb.storage.transactions import commit_pipeline
 
 VALUES = "{i: i, s: CASE WHEN i % 7 > 0 THEN toString(i) END, c: 'c', m: CASE WHEN i < 2500 THEN i ELSE 'x' END}"
 
@@ -24,7 +24,7 @@ def test_prepared_chunks_are_fewer_and_store_the_same(monkeypatch, pattern):
         return ready
 
     for prepare in (counting, lambda _, plain: plain):
-        monkeypatch.setattr(engine, "prepared", prepare)
+        monkeypatch.setattr(commit_pipeline, "prepared", prepare)
         with memoradb.open(None) as db:
             db.execute("CREATE INDEX FOR (a:A) ON (a.s)")
             db.execute("CREATE FULLTEXT INDEX words FOR (a:A) ON EACH [a.s]")

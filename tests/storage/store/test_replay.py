@@ -39,7 +39,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.storage.engine import Engine
 if sys.argv[2] == "write":
     engine = Engine.open(sys.argv[1], new_uuid=lambda: workload.UUID, clock=ManualClock(), background=False)
-    engine.random = SeededRandom(1)
+    engine.pipeline.random = SeededRandom(1)
     for step in workload.STEPS:
         if callable(step):
             workload.commit(engine, step)

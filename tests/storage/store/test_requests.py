@@ -31,7 +31,11 @@ def test_a_retry_is_refused_before_it_can_fail_on_its_own_effects(engine):
     send(engine, "a", 0, text)
     with pytest.raises(DuplicateRequest) as refused:
         send(engine, "a", 0, text)
-    assert (refused.value.first, engine.outcome("a"), engine.outcome("b")) == (1, Answered(1, 1, b"a"), None)
+    assert (refused.value.first, engine.pipeline.outcome("a"), engine.pipeline.outcome("b")) == (
+        1,
+        Answered(1, 1, b"a"),
+        None,
+    )
 
 
 def test_of_two_concurrent_attempts_one_commits(engine):
@@ -48,7 +52,7 @@ def test_a_statement_in_batches_runs_once(engine):
     send(engine, "a", 0, text)
     with pytest.raises(DuplicateRequest):
         send(engine, "a", 0, text)
-    assert (engine.statistics.nodes(), engine.outcome("a").answer) == (5, PARTIAL_ANSWER)
+    assert (engine.statistics.nodes(), engine.pipeline.outcome("a").answer) == (5, PARTIAL_ANSWER)
 
 
 def test_the_table_is_bounded_and_survives_checkpoint_and_replay(engine):
@@ -56,7 +60,7 @@ def test_the_table_is_bounded_and_survives_checkpoint_and_replay(engine):
         send(engine, str(number), number - 1)
         if number in (10, 26):
             engine.checkpoint()
-    engine.replace_store(LogRecords(engine.vfs, "/d", engine.uuid).state_at(30))
+    engine.follower.replace_store(LogRecords(engine.vfs, "/d", engine.uuid).state_at(30))
     assert sorted(engine.store.requests.positions.values()) == list(range(21, 31))
     for number in range(1, 31):
         with pytest.raises(DuplicateRequest if number > 20 else OutcomeUnknown):
@@ -74,6 +78,6 @@ def test_a_checkpoint_without_a_table_gets_the_latest_requests_from_the_log():
     old.checkpoint()
     old.close()
     engine = Engine.open("/d", vfs=vfs, background=False, clock=clock)
-    assert (engine.outcome("late", 1), engine.outcome("other", 1)) == (Answered(2, 2, b"late"), None)
+    assert (engine.pipeline.outcome("late", 1), engine.pipeline.outcome("other", 1)) == (Answered(2, 2, b"late"), None)
     with pytest.raises(OutcomeUnknown):
-        engine.outcome("early", 0)
+        engine.pipeline.outcome("early", 0)

@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 import memoradb
-from memoradb.core.temporal import Date, at_instant
+from memoradb.core.temporal.datetimes import Date, at_instant
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import read_identity, write_identity
 from tests.released.running import RELEASE_0_7, release_environment

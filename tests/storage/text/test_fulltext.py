@@ -198,6 +198,7 @@ def old_stem(word: str) -> str:
 
 
 @pytest.mark.parametrize("is_known", [True, False])
+@pytest.mark.usefixtures("without_invariants")
 def test_an_index_is_made_again_where_its_words_come_from_another_stemmer(
     is_known: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:

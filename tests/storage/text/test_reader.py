@@ -81,7 +81,7 @@ def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
     for name, value in small.items():
         monkeypatch.setattr(f"memoradb.storage.text.{name}", value)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
-    monkeypatch.setattr("memoradb.storage.engine.PACED_BYTES_MIN", 0)
+    monkeypatch.setattr("memoradb.storage.transactions.commit_pipeline.PACED_BYTES_MIN", 0)
     chance = random.Random(seed)
     for opening in range(3):
         with memoradb.open(tmp_path) as db:

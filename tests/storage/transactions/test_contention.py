@@ -2,6 +2,7 @@
 
 import pytest
 
+import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import WriteConflict
 from memoradb.storage.overlay import Overlay
@@ -9,7 +10,6 @@ from memoradb.storage.transactions import writer_queue
 from memoradb.storage.transactions.contention import BLIND_TURNS, RECENT_NS, Contention
 from memoradb.storage.transactions.writer_queue import LEASE_SECONDS, Turn
 from memoradb.storage.view import Element
-from tests.storage.graphs import a_graph
 from tests.storage.work import calls_to
 from tests.storage.workload import commit
 
@@ -72,8 +72,8 @@ def test_a_lease_doubles_whenever_it_was_too_short(contention):
 @pytest.fixture
 def engine(monkeypatch):
     monkeypatch.setattr(writer_queue, "monotonic", lambda: 0.0)  # no lease ends
-    with a_graph(3) as db:
-        db.storage.contention = Contention(ManualClock())
+    with memoradb.open(clock=ManualClock()) as db:
+        commit(db.storage, lambda view: view.create_nodes(3, ["N"], {}))
         yield db.storage
 
 

@@ -22,8 +22,8 @@ VALUES = [None, 1, 2.5, True, "tea", "茶" * 300, b"ab", ["a", "bc"], [1, 2], [0
 
 
 def limited(db, limits):
-    db.storage.size_quota = SizeQuota(lambda principal: limits, lambda: None)
-    return db.storage.size_quota
+    db.storage.pipeline.size_quota = SizeQuota(lambda principal: limits, lambda: None)
+    return db.storage.pipeline.size_quota
 
 
 @seeds(quick=3, soak=200)

@@ -107,7 +107,7 @@ def test_an_abandoned_transaction_lets_go_when_anybody_comes_by(
         case _:
             engine.rest()
     gc.collect()
-    assert held() is None and not engine._timed
+    assert held() is None and not engine.transactions._timed
     with pytest.raises(DeadlineExceeded):
         abandoned.begin_statement()
 
@@ -179,7 +179,7 @@ def test_statements_of_a_transaction_share_its_time(clock: ManualClock) -> None:
         with db.transaction(timeout_ms=20) as tx:
             tx.execute("CREATE (:A)")
             for _ in range(20):
-                db.storage.monotonic_ns()
+                db.storage.transactions.clock.monotonic_ns()
 
     with memoradb.open(clock=Ticking()) as db:
         for work in (one_long, many_short, late_commit):

@@ -119,7 +119,7 @@ class EngineGraph:
                 taken.add(name)
                 transaction.view.create_index(IndexDefinition(name, IndexKind.RANGE, Element.NODE, (label,), (key,)))
             transaction.commit()
-        self._engine.await_indexes(None, _INDEX_SECONDS)
+        self._engine.maintenance.await_indexes(None, _INDEX_SECONDS)
 
     def create_constraint(self, key: NodeKey) -> str | None:
         if key in self._keys_of(lambda kind: kind.is_unique):
@@ -142,7 +142,7 @@ class EngineGraph:
         return MemoryFitting(self._engine, all_key_bytes)
 
     def settle(self) -> None:
-        self._engine.settle()
+        self._engine.maintenance.settle()
 
 
 def _existing(view: GraphView, element: Element, ids: IntArray) -> IntArray:
