@@ -40,7 +40,7 @@ BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
 	test-spark test-windows bundle check-wheels test-python test-cognee test-memory-kit test-embed test-model pictures sweep \
-	sweep-storage sweep-sharing costs generate data test-tck bench-servers figures clean help
+	sweep-storage sweep-sharing costs generate data test-tck bench-servers figures clean help install
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
 packages.test-cognee := -e '.[cognee,test]' pytest-asyncio
@@ -60,6 +60,8 @@ run: $(VENV)/.run ## Start a server with sample data (the default)
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
 	@$(BIN)/memoradb serve --data $(DATA) --sample python --no-auth \
 		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT) $(addprefix --bolt-port ,$(BOLT_PORT))
+
+install: $(VENV)/.all ## Install MemoraDB and all test tools into .venv
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", (groups++ ? "\n" : ""), substr($$0, 5) } \

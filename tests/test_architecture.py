@@ -28,6 +28,14 @@ def test_every_file_that_is_named_exists(page: str) -> None:
     assert missing == []
 
 
+def test_every_module_that_the_manual_names_by_its_package_exists():
+    packages = tuple(f"{name}/" for name in (*CONFIG["hatch"]["build"]["hooks"]["custom"]["folders"], "src", "tests"))
+    named = {place for page in (ROOT / "docs").rglob("*.md") for place in places(page)}
+    modules = [place for place in named if place.startswith(packages) and place.endswith(".py")]
+    assert len(modules) > 100
+    assert [place for place in modules if not (ROOT / place).exists()] == []
+
+
 def test_the_picture_of_the_layers_is_the_one_that_is_enforced() -> None:
     contract = next(c for c in CONFIG["importlinter"]["contracts"] if c["type"] == "layers")
     enforced = [layer for layer in contract["layers"] if layer != "__main__"]
@@ -36,7 +44,7 @@ def test_the_picture_of_the_layers_is_the_one_that_is_enforced() -> None:
     assert drawn == enforced
 
 
-def test_every_package_has_its_paragraph() -> None:
+def test_every_package_has_its_line() -> None:
     text = (ROOT / "ARCHITECTURE.md").read_text("utf-8")
     folders = sorted(p.name for p in ROOT.iterdir() if (p / "__init__.py").is_file() and p.name not in ("tests",))
     assert [f for f in folders if f"**{f}/**" not in text] == []

@@ -1,4 +1,4 @@
-# CONTRIBUTING.md lists what the owner must set up before the first tag.
+# docs/contributing/releasing.md lists what the owner must set up before the first tag.
 name: Publish
 
 on:
