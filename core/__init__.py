@@ -19,7 +19,8 @@ The loose modules are those that most layers use:
 - Time and chance: ``clock`` and ``rng`` are injectable for tests. Deadlines use the monotonic clock of ``clock``, which
   freezegun cannot replace. ``clock_jumps`` tells a wrong clock from time that has passed.
 - Files: ``lock_file`` locks a data directory, and ``atomic_write`` replaces a file all at once.
-- The package: ``version``, ``extras`` (optional dependencies) and ``lazy_modules`` (deferred imports).
+- The package: ``version``, ``extras`` (optional dependencies) and ``lazy_modules`` (deferred imports). ``tuning``
+  says whether it may change the interpreter's settings.
 """
 
 if __name__ != "memoradb.core":

@@ -65,7 +65,7 @@ check("close")
 COMMAND = """
 import sys
 from memoradb.__main__ import main
-from memoradb.core.ram.tuning import is_tuning_allowed
+from memoradb.core.tuning import is_tuning_allowed
 try:
     main()
 finally:

@@ -35,7 +35,7 @@ def test_a_simple_query_imports_no_other_features(tmp_path):
 
 
 def test_importing_leaves_frozen_objects_frozen(monkeypatch):
-    monkeypatch.setattr("memoradb.core.ram.tuning._is_allowed", True)
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
     gc.freeze()
     with tenured():
         pass

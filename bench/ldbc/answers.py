@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from bench.engine.adapters import Rows
-from memoradb.core.temporal.datetimes import DateTime
+from memoradb import DateTime
 
 SET_COLUMNS: Final = {"complex1": (8, 9, 11, 12), "complex12": (3,)}
 """The columns that hold unordered collections: lists in Cypher, and joined strings in SQL."""

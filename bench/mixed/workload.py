@@ -9,8 +9,6 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.columnar.columns import FloatArray
-
 DIMENSIONS: Final = 128
 FRIENDS: Final = 10
 QUERY_VECTORS: Final = 500
@@ -104,7 +102,7 @@ WITH_REPORTS: Final = {
 COUNTER: Final = Operation(0, f"{PERSON} RETURN p.seen", "SELECT seen FROM person WHERE id = $a")
 
 
-def clustered_vectors(rows: int, rng: np.random.Generator) -> FloatArray:
+def clustered_vectors(rows: int, rng: np.random.Generator) -> np.ndarray:
     """Return unit vectors in 50 clusters. Like embeddings, they vary in fewer directions than they have dimensions."""
     centres = rng.normal(size=(50, 16))[rng.integers(50, size=rows)]
     points = (centres + rng.normal(size=centres.shape) / 2) @ rng.normal(size=(16, DIMENSIONS))

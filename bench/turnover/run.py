@@ -24,7 +24,7 @@ from bench.against.commits import resolved, source_of
 from bench.application.run import free_port
 from bench.parts import alone, part
 from bench.report import Row, alternate, publish
-from memoradb.core.ram.tuning import allow_tuning
+from memoradb.core.tuning import allow_tuning
 
 from .workloads import KINDS, WORKLOADS, create, turn_over
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import Any, Final, TypeVar
 
 from ..clock import Clock
-from .tuning import is_tuning_allowed
+from ..tuning import is_tuning_allowed
 
 T = TypeVar("T")
 

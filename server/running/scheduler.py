@@ -28,7 +28,7 @@ from typing import Final
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, StepTimer
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.ram.tuning import is_tuning_allowed
+from memoradb.core.tuning import is_tuning_allowed
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .lanes import Lane

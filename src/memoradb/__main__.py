@@ -41,7 +41,7 @@ def main() -> None:
     if sys.argv[1:3] == ["memory", "hook"] and not {"-h", "--help"}.intersection(sys.argv):
         from memoradb.assistants.hook.command import main as run
     else:
-        from memoradb.core.ram.tuning import allow_tuning
+        from memoradb.core.tuning import allow_tuning
 
         _use_utf8()
         allow_tuning()

@@ -251,7 +251,7 @@ def test_a_round_of_sync_purges_the_erasure_that_it_receives(tmp_path, monkeypat
 
 def test_a_reader_delays_the_purge_and_is_not_disturbed(store, monkeypatch):
     monkeypatch.setattr("memoradb.storage.erasure.purger.Purger.start", lambda _: None)
-    monkeypatch.setattr("memoradb.core.ram.tuning._is_allowed", True)
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
     with memoradb.open(store) as db:
         reader, purger = db.storage.snapshot(), db.storage.purger
         expected = state_hash(reader)

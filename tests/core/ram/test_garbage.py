@@ -11,7 +11,7 @@ from memoradb.core.ram.garbage import DEFERRED_MIN, collection_deferred
 
 @pytest.fixture(autouse=True)
 def own_command(monkeypatch):
-    monkeypatch.setattr("memoradb.core.ram.tuning._is_allowed", True)
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
 
 
 def test_collection_is_deferred_for_many_objects_alone():

@@ -80,7 +80,7 @@ class Machine:
 
 @pytest.fixture(autouse=True)
 def own_command(monkeypatch):
-    monkeypatch.setattr("memoradb.core.ram.tuning._is_allowed", True)
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
 
 
 def test_clients_get_equal_turns_and_a_new_task_overtakes_without_starving_old_ones() -> None:

@@ -20,7 +20,7 @@ from memoradb.core.errors import DatabaseLocked
 from memoradb.core.host.hook_folder import CLOSED, UNSTARTED, HookFolder
 from memoradb.core.origin import PROGRAM
 from memoradb.core.ram.garbage import tenured
-from memoradb.core.ram.tuning import allow_tuning
+from memoradb.core.tuning import allow_tuning
 from memoradb.core.version import peer_problem
 from memoradb.server.hook import PRINCIPAL
 from memoradb.server.hook.events import parse
