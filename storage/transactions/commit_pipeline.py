@@ -311,6 +311,13 @@ class CommitPipeline:
                 store.requests.add(origin.request, position)
             began = parts.clock.monotonic_ns()
             apply(store, ready, position, indexes and indexes.built)
+            if parts.checkpointer is not None:
+                parts.checkpointer.add_replay(prepared_ns + parts.clock.monotonic_ns() - began)
+            parts.memory.committed(transaction.overlay.memory, store)
+            if quota is not None and growth is not None:
+                quota.applied(growth, position)
+            if parts.contention.is_recent:
+                parts.contention.note_change(written_by(transaction.overlay), position)
         except BaseException as error:
             # Unless the log refused the entry, log and store may now disagree. Only reopening repairs that.
             if position is not None or not isinstance(error, MemoraDBError):
@@ -318,13 +325,6 @@ class CommitPipeline:
                 if isinstance(error, MemoryError) or (position is not None and isinstance(error, Exception)):
                     raise after_append(error) from error
             raise
-        if parts.checkpointer is not None:
-            parts.checkpointer.add_replay(prepared_ns + parts.clock.monotonic_ns() - began)
-        parts.memory.committed(transaction.overlay.memory, store)
-        if quota is not None and growth is not None:
-            quota.applied(growth, position)
-        if parts.contention.is_recent:
-            parts.contention.note_change(written_by(transaction.overlay), position)
         self.count += 1
         return position, number
 

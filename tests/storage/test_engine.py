@@ -343,7 +343,13 @@ def test_an_abandoned_transaction_leaves_a_hole_in_the_ids() -> None:
 
 @pytest.mark.parametrize(
     "step",
-    ["log.groups.GroupLog.append", "history.log_records.LogRecords.append", "transactions.commit_pipeline.apply"],
+    [
+        "log.groups.GroupLog.append",
+        "history.log_records.LogRecords.append",
+        "transactions.commit_pipeline.apply",
+        "checkpoint.checkpointer.Checkpointer.add_replay",
+        "memory_limit.MemoryPool.committed",
+    ],
 )
 def test_a_commit_that_fails_once_it_is_in_the_log_stops_the_engine_and_is_there_after_opening(
     monkeypatch: pytest.MonkeyPatch, step: str
