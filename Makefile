@@ -316,12 +316,13 @@ figures: ## Write the saved benchmark results into README.md and docs/performanc
 ##@ Build
 
 # The pages come first, since their examples run with the others. The tests that write a file also check it.
+# A test file stays in one worker, because its later tests read what the earlier ones write.
 generate: DECLARED := tests/docs/test_reference.py tests/test_window_types.py tests/assistants/clients/test_registry.py
 generate: RECORDED = $(shell grep -rlE --include='test_*.py' 'REWRITE_GOLDEN|tests\.golden|tests import golden' tests)
 generate: $(VENV)/.all figures ## Regenerate pages, types, plugins, example outputs and golden files; ONLY names tests
 	$(BIN)/python plugins/generate.py
 	$(TEST_PYTHON) -m pytest -q --rewrite-golden $(DECLARED)
-	$(PYTEST) --dist load --rewrite-golden $(or $(ONLY),$(filter-out $(DECLARED),$(RECORDED)))
+	$(PYTEST) --rewrite-golden $(or $(ONLY),$(filter-out $(DECLARED),$(RECORDED)))
 
 docs: $(VENV)/.docs ## Build the manual into build/site
 	@$(BIN)/python docs/build_site.py

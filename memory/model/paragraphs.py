@@ -1,4 +1,4 @@
-"""What identifies a paragraph of an imported document, wherever it stands: its words, without title and headings."""
+"""The words by which an imported paragraph is recognised after it has moved. ``keys`` makes its key."""
 
 from __future__ import annotations
 

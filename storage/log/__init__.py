@@ -5,6 +5,7 @@ records: a *sequence number* counts records in the stream, and an *index* counts
 
 - Format: ``segment`` (log files), ``groups`` (per-group state and audit chain), ``place`` (resumable positions).
 - Committing: ``durability`` defines the modes, ``group_commit`` shares syncs, ``open_segment`` is the active file.
+  The sync itself is in ``writer``.
 - ``entries`` finds entries by index, and ``boundaries`` the places at which a copy can end.
 - ``rewrite`` replaces payloads in full segments.
 - Background work: ``maintenance`` schedules it, ``supply`` preallocates segments, ``archive`` compresses and removes

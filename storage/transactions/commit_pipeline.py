@@ -108,24 +108,28 @@ class CommitParts(Struct, frozen=True, kw_only=True):
 class CommitPipeline:
     """Takes transactions through validation, the log and the store, and makes them visible.
 
-    A commit is *appended* to the log, *applied* to the store, *durable* on disk, *committed* by the sequencer (locally,
-    as soon as it is durable) and *published* to readers. ``submit`` appends and applies, under the writer lock.
-    ``await_commit`` waits for the sequencer without that lock, and publishes. The next writer therefore runs during the
-    previous one's disk write, and shares its sync (group commit). Applying only after the sync would be simpler, but
-    every writer that builds on another's changes would then pay for a sync of its own.
+    A commit is *appended* to the log, *applied* to the store, *durable* on disk, *committed* by the sequencer and
+    *published* to readers. A local sequencer commits what is durable, or under ``relaxed`` durability what is appended.
+
+    ``submit`` appends and applies, under the writer lock. ``await_commit`` waits for the sequencer without that lock,
+    and publishes. The next writer therefore runs during the previous one's disk write, and shares its sync (group
+    commit). If commits were applied only after their sync, each writer that builds on another would need its own.
 
     Invariants:
 
     1. Changesets are validated, appended and applied one at a time, in log order.
     2. ``published <= committed``, and ``published <= applied <= appended``. Only writers see what is applied but not
-       published, and their results wait until it is, also an error that depends on it.
+       published, and their results wait until it is, also an error that depends on it. A caller of ``submit``, or of
+       ``commit`` without ``wait``, must see to that itself.
     3. Every check that can refuse a commit comes before the append. A failure after it leaves the outcome unknown, as
        does a sync that fails or outlasts the time limit; see ``core.outcomes``. If applying or syncing fails, the
        database is read-only until it is reopened.
-    4. Timestamps never decrease in log order, and no commit gets a time that ``pass_time`` has closed.
+    4. Timestamps never decrease in log order, and no commit gets a time that ``pass_time`` has closed, unless the
+       clock has since jumped back by seconds; see ``CommitClock``.
     5. The history has a changeset before the store has it.
     6. Neither a signal handler nor cancellation interrupts a commit after its append; see ``concurrency.sections``.
-    7. Locks are taken in this order: the writer lock, the publishing lock, the timing lock.
+       A time limit ends only the wait for the sequencer.
+    7. Locks are taken in this order: the writer lock, ``self._publishing``, ``self._timing``.
     """
 
     def __init__(self, parts: CommitParts) -> None:

@@ -26,7 +26,7 @@ class CurrentStore:
         self._lock = lock
 
     def snapshot(self, spaces: Spaces | None = None) -> Snapshot:
-        """Return a snapshot of the latest committed state, or of what a caller with ``spaces`` sees of it."""
+        """Return a snapshot of the latest published state, or of what a caller with ``spaces`` sees of it."""
         store = self.store  # first, because closing may replace it by an empty one
         if self.is_closed:
             raise self.closed_error()

@@ -1,7 +1,7 @@
 """Pair the paragraphs that a source has lost with those that it has gained.
 
-Equal bodies come first, and tell which note was renamed to which. The rest is compared by likeness: within a note, and
-then, more strictly, across notes. Each paragraph is compared with a bounded number of
+Paragraphs with equal texts are paired first, which also shows which notes were renamed. The others are compared by
+likeness: within a note, and then, more strictly, across notes. Each paragraph is compared with a bounded number of
 others, so the work grows as the text does.
 """
 
@@ -22,7 +22,7 @@ ALIKE_ELSEWHERE_MIN: Final = 0.75
 ELSEWHERE_WORDS_MIN: Final = 8
 """A shorter paragraph is that alike with any other of its pattern, so only a hidden one is sought in other notes."""
 HOLDERS_MAX: Final = 32
-"""A word that more of the lost paragraphs have suggests none of them."""
+"""The most lost paragraphs that may share a word. A more common word is not used to find candidates."""
 CANDIDATES_MAX: Final = 8
 """The lost paragraphs with which a new one is compared."""
 
