@@ -38,11 +38,12 @@ from memoradb.core.columnar.columns import (
     take_or_null,
 )
 from memoradb.core.columnar.derived_dictionary import DerivedDictionary
-from memoradb.core.columnar.list_columns import offsets_of, typed_lists
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.columnar.text_column import TextColumn
 from memoradb.core.columnar.vector_columns import float_lists
 from memoradb.core.concurrency.pieces import HUGE
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
+from memoradb.core.numeric.arrays import offsets_of
 from memoradb.core.temporal.calendar import DAY_NS, SECOND_NS
 from memoradb.core.temporal.columns import TemporalColumn, TemporalKind, datetimes_at
 from memoradb.core.temporal.datetimes import Duration

@@ -29,7 +29,7 @@ from numpy.typing import NDArray
 
 from ..concurrency.cancellation import check_cancelled
 from ..encoding.packed_vectors import PACKABLE, Packed, pack
-from ..numeric.arrays import distinct, distinct_places, is_run
+from ..numeric.arrays import distinct, distinct_places, is_run, offsets_of
 from ..scalars.allocation import counted
 from ..temporal.columns import KINDS, TemporalColumn, concat_temporal, temporal_column
 from ..values import NodeRef, PathRef, RelationshipRef, Value
@@ -836,10 +836,7 @@ def _joined_mask(columns: Sequence[Column]) -> BoolArray | None:
 
 
 def _joined_offsets(parts: Sequence[IntArray]) -> IntArray:
-    lengths = [np.diff(offsets) for offsets in parts]
-    joined = np.zeros(sum(map(len, lengths)) + 1, np.int64)
-    np.cumsum(np.concatenate(lengths), out=joined[1:])
-    return joined
+    return offsets_of(np.concatenate([np.diff(offsets) for offsets in parts]))
 
 
 def _concat_with_constants(columns: Sequence[Column]) -> Column | None:

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..concurrency.pieces import HUGE, utf8
+from ..numeric.arrays import offsets_of
 
 Bytes: TypeAlias = NDArray[np.uint8]
 Offsets: TypeAlias = NDArray[np.int64]
@@ -26,12 +27,6 @@ SPLIT_BYTES_MAX: Final = 128
 def windows(text: Bytes, width: int) -> NDArray[Any]:
     """View the ``width`` bytes from each offset as one item. Index the view: ``take`` would copy all of it."""
     return np.ndarray((len(text) - width + 1,), f"S{width}", text, strides=(1,))
-
-
-def _offsets(lengths: Offsets) -> Offsets:
-    offsets = np.zeros(len(lengths) + 1, np.int64)
-    np.cumsum(lengths, out=offsets[1:])
-    return offsets
 
 
 class EncodedStrings:
@@ -59,13 +54,13 @@ class EncodedStrings:
             separators = np.flatnonzero(text == 0)
             return EncodedStrings(text, np.append(0, separators + 1), np.append(separators, len(text)))
         sizes = [len(s.encode("utf-8", "surrogatepass") if len(s) < HUGE else utf8(s)) for s in strings]
-        offsets = _offsets(np.array(sizes, np.int64) + 1)
+        offsets = offsets_of(np.array(sizes, np.int64) + 1)
         return EncodedStrings(text, offsets[:-1], offsets[1:] - 1)
 
     @staticmethod
     def joined(parts: Sequence[EncodedStrings]) -> tuple[Offsets, Bytes]:
         """Copy the strings of all parts into new arrays of offsets and bytes, without gaps."""
-        offsets = _offsets(np.concatenate([part.lengths() for part in parts]))
+        offsets = offsets_of(np.concatenate([part.lengths() for part in parts]))
         text, done = np.empty(offsets[-1], np.uint8), 0
         for part in parts:
             part._copy(text, offsets[done : done + len(part)])
@@ -89,7 +84,7 @@ class EncodedStrings:
 
     def decoded(self) -> list[str]:
         """Return the strings as Python objects."""
-        if len(self) >= ENCODED_MIN and (offsets := _offsets(self.lengths() + 1))[-1] <= SPLIT_BYTES_MAX * len(self):
+        if len(self) >= ENCODED_MIN and (offsets := offsets_of(self.lengths() + 1))[-1] <= SPLIT_BYTES_MAX * len(self):
             separated = np.zeros(offsets[-1] - 1, np.uint8)
             self._copy(separated, offsets[:-1])
             strings = str(separated.data, "utf-8", "surrogatepass").split("\0")

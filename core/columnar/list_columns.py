@@ -12,11 +12,10 @@ from typing import Any, Final
 
 import numpy as np
 
-from ..numeric.arrays import largest
+from ..numeric.arrays import largest, offsets_of
 from .columns import (
     Column,
     ConstantColumn,
-    IntArray,
     Kind,
     ListColumn,
     RaggedColumn,
@@ -71,13 +70,6 @@ def typed_lists(column: Column) -> TypedLists | None:
 def is_typed_list(value: Any) -> bool:
     """Return whether a single value is a list that ``typed_lists`` would convert."""
     return type(value) is list and len(value) <= ITEMS_MAX and set(map(type, value)) in _ITEM_TYPES  # pyright: ignore[reportUnknownArgumentType]
-
-
-def offsets_of(lengths: IntArray) -> IntArray:
-    """Return the offsets of lists with these lengths."""
-    offsets = np.zeros(len(lengths) + 1, np.int64)
-    lengths.cumsum(out=offsets[1:])
-    return offsets
 
 
 def _of_objects(column: ListColumn) -> TypedLists | None:

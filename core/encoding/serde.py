@@ -32,12 +32,12 @@ from ..columnar.columns import (
     with_packed,
 )
 from ..columnar.derived_dictionary import DerivedDictionary
-from ..columnar.list_columns import TypedLists, offsets_of
+from ..columnar.list_columns import TypedLists
 from ..columnar.text_column import TextColumn
 from ..columnar.vector_columns import VectorColumn, float_lists, matrix_of
 from ..concurrency.pieces import HUGE, utf8
 from ..errors import CorruptionError
-from ..numeric.arrays import distinct, narrowest_type
+from ..numeric.arrays import distinct, narrowest_type, offsets_of
 from ..temporal.columns import DTYPES, KINDS, ZONED, TemporalColumn, TemporalKind
 from ..temporal.zones import ZoneDictionary
 from ..values import Value

@@ -252,3 +252,10 @@ def counted(codes: NDArray[Any]) -> list[tuple[int, int]]:
     counts = np.bincount(codes)
     found = counts.nonzero()[0]
     return list(zip(found.tolist(), counts.take(found).tolist(), strict=True))
+
+
+def offsets_of(lengths: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Return where each of some consecutive pieces with these lengths starts, and where the last ends."""
+    offsets = np.zeros(len(lengths) + 1, np.int64)
+    lengths.cumsum(out=offsets[1:])
+    return offsets

@@ -22,8 +22,9 @@ from memoradb.core.columnar.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.columnar.list_columns import offsets_of, typed_lists
+from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.columnar.vector_columns import VectorColumn
+from memoradb.core.numeric.arrays import offsets_of
 from memoradb.core.scalars.allocation import SHORT_LIST
 from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN

@@ -31,12 +31,11 @@ from memoradb.core.columnar.columns import (
     concat,
     maps_of,
 )
-from memoradb.core.columnar.list_columns import offsets_of
 from memoradb.core.columnar.vector_columns import VectorColumn
 from memoradb.core.concurrency.pieces import ITEMS, paced
 from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.numeric.arrays import stably_sorted
+from memoradb.core.numeric.arrays import offsets_of, stably_sorted
 from memoradb.core.ram.footprint import column_bytes
 from memoradb.core.scalars.allocation import SHORT_LIST, counted, new_list, require
 from memoradb.core.semantics import type_name

@@ -7,8 +7,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.columnar.columns import BoolArray, CodedLists, Column, IntArray, RaggedColumn
-from memoradb.core.columnar.list_columns import offsets_of
-from memoradb.core.numeric.arrays import ascending, true_positions
+from memoradb.core.numeric.arrays import ascending, offsets_of, true_positions
 
 SPARSE_SHARE: Final = 8
 """The lists for each true item from which finding each such item's list is faster than counting in every list.

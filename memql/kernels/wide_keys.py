@@ -26,8 +26,7 @@ from memoradb.core.columnar.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.columnar.list_columns import offsets_of
-from memoradb.core.numeric.arrays import largest, true_positions
+from memoradb.core.numeric.arrays import largest, offsets_of, true_positions
 from memoradb.core.numeric.growth import grown
 from memoradb.core.temporal.columns import TemporalColumn
 

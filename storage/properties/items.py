@@ -30,8 +30,8 @@ from memoradb.core.columnar.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.columnar.list_columns import TypedLists, offsets_of
-from memoradb.core.numeric.arrays import all_true, distinct, extremes, largest, narrowest_type, run_starts
+from memoradb.core.columnar.list_columns import TypedLists
+from memoradb.core.numeric.arrays import all_true, distinct, extremes, largest, narrowest_type, offsets_of, run_starts
 from memoradb.core.numeric.growth import grown
 from memoradb.core.ram.footprint import array_bytes
 from memoradb.core.ram.regions import CHUNK_ROWS, allocate, is_region

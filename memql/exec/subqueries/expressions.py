@@ -25,6 +25,7 @@ from memoradb.core.columnar.columns import (
     concat,
 )
 from memoradb.core.errors import MemQLError
+from memoradb.core.numeric.arrays import offsets_of
 from memoradb.core.values import Value
 
 from ...aggregates.sums import Count
@@ -138,13 +139,7 @@ def _collect(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> 
             order = np.argsort(owner, kind="stable")
             values = values.take(order)
         sizes = np.bincount(owner, minlength=piece.length)
-    return context.plain(RaggedColumn(_offsets(sizes), values)), rows
-
-
-def _offsets(sizes: IntArray) -> IntArray:
-    offsets = np.zeros(len(sizes) + 1, np.int64)
-    np.cumsum(sizes, out=offsets[1:])
-    return offsets
+    return context.plain(RaggedColumn(offsets_of(sizes), values)), rows
 
 
 _RUNS: Final[dict[SubqueryKind, _Run]] = {
