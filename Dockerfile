@@ -1,4 +1,4 @@
-# A MemoraDB server. See docs/guides/production.md#in-a-container.
+# A MemoraDB server. See docs/operating/production.md#in-a-container.
 FROM python:3.14-slim AS build
 ARG EXTRAS=embed,fleet,documents,arrow
 COPY . /source

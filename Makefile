@@ -304,13 +304,13 @@ $(BENCHMARKS): bench-%: $(VENV)/.all ## Run a benchmark; `python -m bench` lists
 	$(if $(filter $*,$(ONE_BLAS_THREAD)),OPENBLAS_NUM_THREADS=1 )$(BIN)/python -m bench $(or $(AS_TABLE),$* $(options.$*))
 	$(after.$*)
 
-bench-manual: ## Measure and write the tables of docs/performance; ONLY names some
+bench-manual: ## Measure and write the tables of bench/reports; ONLY names some
 bench-against: ## Compare the speed of this checkout with that of COMMIT
 
 bench-servers: $(VENV)/.all ## Install FalkorDB and PostgreSQL into SERVERS, for the mixed workload; needs micromamba
 	$(BIN)/python -m bench mixed peers --servers '$(SERVERS)'
 
-figures: ## Write the saved benchmark results into README.md and docs/performance, without measuring
+figures: ## Write the saved benchmark results into README.md and bench/reports, without measuring
 	@$(PYTHON) -m bench manual pages
 
 ##@ Build

@@ -1,4 +1,4 @@
-"""Clones the third-party data of the tests and of docs/performance into .cache/data, at pinned commits.
+"""Clones the third-party data of the tests and of bench/reports into .cache/data, at pinned commits.
 
     make data [ONLY=tck,raft]
 

@@ -30,7 +30,13 @@ def commit() -> str:
 
     try:
         head = git("rev-parse", "--short=8", "HEAD")
-        generated = (":!bench/results", ":!docs/performance*", ":!docs/operations/storage.md", ":!README.md")
+        generated = (
+            ":!bench/results",
+            ":!bench/reports",
+            ":!docs/performance",
+            ":!docs/operating/storage.md",
+            ":!README.md",
+        )
         changed = git("diff", "--name-only", "HEAD", "--", ".", *generated)
     except OSError, subprocess.CalledProcessError:  # a source archive
         return "unknown"

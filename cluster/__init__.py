@@ -1,6 +1,6 @@
 """One database on several machines. Each member is two processes: a voter and an engine.
 
-Start with ``engine_messages``, which the two exchange. docs/architecture/consensus.md gives their rules.
+Start with ``engine_messages``, which the two exchange. docs/design/consensus.md gives their rules.
 
 - ``voter`` is Raft and the log as a state machine; ``voting/`` has its parts, and ``jobs`` its disk work.
 - ``replica`` is the engine's state machine, with ``log_mirror`` and ``waiters``.

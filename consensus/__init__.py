@@ -2,7 +2,7 @@
 
 ``raft`` is the protocol's state machine; start with ``raft.core``. ``member`` drives it against a log (``log_store``)
 and the application's state machine. ``transfer`` fetches large snapshots in chunks, and ``codec`` encodes messages.
-See docs/architecture/consensus.md for the contract.
+See docs/design/consensus.md for the contract.
 """
 
 if __name__ != "memoradb.consensus":

@@ -1,4 +1,4 @@
-"""A web application with several workers on one directory. docs/guides/application.md explains it.
+"""A web application with several workers on one directory. docs/database/application.md explains it.
 
 uvicorn web_app:app --workers 3
 """

@@ -1,6 +1,6 @@
 """The data model of memories: types, levels, sources, statuses, relations and indexes.
 
-Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` has what a query needs.
+Memories form an ordinary graph that MemQL can query. ``docs/reference/memory-schema.md`` has what a query needs.
 ``model.fields`` declares the properties that callers give, and ``model.conversation`` those of messages.
 The layer keeps these for itself:
 

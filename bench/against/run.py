@@ -21,7 +21,7 @@ maps, searches for lists of words, and stores vectors. ``ONLY=ingestion`` loads 
 ``ONLY=updates`` changes all values of a property, with each kind of index. For ``ONLY=stored-lists,json-results``, see
 ``bench lists``.
 
-So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
+So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of bench/reports. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
 short statement first runs 60 times untimed. Times are processor time, except in ``items``, where they are elapsed time.
 ``paths`` prints its own report, as ``bench paths`` does. For the engine's section of that name, list its operations.

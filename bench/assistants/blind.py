@@ -5,7 +5,7 @@
 
 ``sheet`` replays consecutive prompts of the teams through this checkout, and any commit to compare it with. Give the
 sheet, which begins with its instructions, to a model that sees nothing else. ``score`` prints the table, and
-writes that of the checkout alone into docs/performance/memory-quality.md.
+writes that of the checkout alone into bench/reports/memory-quality.md.
 Keep the sheet out of the repository: it quotes other people's sessions.
 """
 

@@ -1,4 +1,4 @@
-"""The tables ``lists`` and ``lists-loading`` of docs/performance: stored lists beside DuckDB and Ladybug."""
+"""The tables ``lists`` and ``lists-loading`` of bench/reports: stored lists beside DuckDB and Ladybug."""
 
 from __future__ import annotations
 

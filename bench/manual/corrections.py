@@ -1,6 +1,6 @@
 """Measures whether an old value is still the last word after a correction, and whether other facts are lost with it.
 
-The conversations of ``corrections.json`` are model-written. docs/performance/memory-quality.md defines the figures.
+The conversations of ``corrections.json`` are model-written. bench/reports/memory-quality.md defines the figures.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Writes the saved results into the tables of README.md and the manual, without measuring.
+"""Writes the saved results into the tables of README.md, the manual and bench/reports, without measuring.
 
     make figures
 
@@ -16,9 +16,9 @@ from bench.report import rounded
 from bench.saved import RESULTS, Record, load
 
 README: Final = ROOT / "README.md"
-HEADLINES: Final = ROOT / "docs" / "performance.md"
-TOPICS: Final = ROOT / "docs" / "performance"
-STORAGE: Final = ROOT / "docs" / "operations" / "storage.md"
+HEADLINES: Final = ROOT / "docs" / "performance" / "index.md"
+TOPICS: Final = ROOT / "bench" / "reports"
+STORAGE: Final = ROOT / "docs" / "operating" / "storage.md"
 SAVED: Final = RESULTS / "manual.json"
 
 LABELS: Final = {

@@ -1,4 +1,4 @@
-"""Measures the tables of docs/performance, and writes them into those pages and README.md.
+"""Measures the tables of bench/reports, and writes them into those pages and README.md.
 
     make bench-manual [ONLY=decisions,contexts] [STORES=DIR] [PACKAGES=FILE] [SERVERS=DIR] [AGAINST=COMMIT]
 

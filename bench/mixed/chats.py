@@ -1,4 +1,4 @@
-"""The users of a chatbot on a server, each with a space. A turn is that of docs/guides/chatbot.md."""
+"""The users of a chatbot on a server, each with a space. A turn is that of docs/memory/chatbot.md."""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ SHOWN: Final = (
     "dense / from one / ends *2..",
     "dense / from one / shortestPath longer than 1",
 )
-"""The lines that docs/performance/queries.md shows."""
+"""The lines that bench/reports/queries.md shows."""
 
 Times = dict[str, dict[str, Time]]
 """By cell and version."""
@@ -161,7 +161,7 @@ def profile(lines: Sequence[Line], options: argparse.Namespace) -> None:
 
 
 def table() -> Table:
-    """Measure the lines that docs/performance/queries.md shows."""
+    """Measure the lines that bench/reports/queries.md shows."""
     lines = [line for line in paths.lines() if line.name in SHOWN]
     with Versions(paths.__name__, "", ROUNDS, LIMIT_SECONDS) as versions:
         times = measure(lines, versions, "")

@@ -16,7 +16,7 @@ what is stored. At a size of 10,000, the stores and imports have:
     vectors        facts or chat, with sums of random word vectors
     import         ``store_all`` of 10,000 facts; a folder of 100 such documents; a chat export of 2,000 messages
 
-``--peers`` prints the table of docs/performance instead, which also has tantivy and Chroma.
+``--peers`` prints the table of bench/reports instead, which also has tantivy and Chroma.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The tables that compare search with hnswlib, Chroma, LanceDB and tantivy. docs/performance has the method."""
+"""The tables that compare search with hnswlib, Chroma, LanceDB and tantivy. bench/reports has the method."""
 
 from __future__ import annotations
 

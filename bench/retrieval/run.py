@@ -3,7 +3,7 @@
     python -m bench retrieval [--only recall,text] [--memories 10000] [--stores DIR]
     python -m bench retrieval --only lsa,static,wide,base,tenfold,words [--scale 0.1]
 
-The second form prints the tables of vector and text search that docs/performance describes, without saving them.
+The second form prints the tables of vector and text search that bench/reports describes, without saving them.
 At the default size, each other part replaces its own rows in ``bench/results/retrieval.json``.
 
 Memories have 30 invented words that follow Zipf's law, in sessions of 50, and vectors of 384 numbers that cluster by

@@ -2,7 +2,7 @@
 
     python -m bench users [--users 1000] [--large 30000]
 
-A turn is that of docs/guides/chatbot.md: ``context``, then ``add``. Times are processor time, and medians of five
+A turn is that of docs/memory/chatbot.md: ``context``, then ``add``. Times are processor time, and medians of five
 alternating rounds. Every user has had one turn before. The texts are generated.
 """
 

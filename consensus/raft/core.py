@@ -1,6 +1,6 @@
 """One Raft server as a state machine, with no clock, network or disk.
 
-docs/architecture/consensus.md shows the caller's loop:
+docs/design/consensus.md shows the caller's loop:
 
     step(message)        process a message
     tick(count)          advance the clock

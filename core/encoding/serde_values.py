@@ -1,6 +1,6 @@
 """The part of ``serde`` that encodes single values. It does not load NumPy, so that clients start quickly.
 
-A value is a tag byte and its content. ``docs/operations/wire-protocol.md`` specifies the tags that clients meet.
+A value is a tag byte and its content. ``docs/reference/wire-protocol.md`` specifies the tags that clients meet.
 """
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.

@@ -1,4 +1,4 @@
-# Prometheus rules for MemoraDB. docs/operations/monitoring.md says what to do about each alert.
+# Prometheus rules for MemoraDB. docs/operating/monitoring.md says what to do about each alert.
 # They expect the servers of one installation, and nothing else, in a job named "memoradb".
 groups:
   - name: memoradb-servers

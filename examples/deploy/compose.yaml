@@ -1,4 +1,4 @@
-# Three servers over one S3 server, on one machine. See docs/operations/fleet.md#with-compose.
+# Three servers over one S3 server, on one machine. See docs/operating/fleet.md#with-compose.
 name: memoradb
 
 x-store-keys: &store-keys

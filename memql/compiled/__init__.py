@@ -2,7 +2,7 @@
 
 For ten rows, operators and columns cost several times as much as reading the data. The function has nested loops over
 scalar readers instead. It has no semantics of its own: it gives the rows of the batch engine in the same order, or it
-gives up without effect, and the batch engine runs the statement. See docs/architecture/compiler.md.
+gives up without effect, and the batch engine runs the statement. See docs/design/execution.md.
 
 - ``tier`` counts the runs of a plan, and ``runner`` compiles it, runs the function and handles its giving up.
 - ``source`` writes Python text. ``pipeline`` has the produce and consume scheme that all pieces follow.

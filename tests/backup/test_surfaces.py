@@ -25,7 +25,7 @@ from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 from tests.windows.skips import not_on_windows
 
-PAGE = (Path(__file__).parents[2] / "docs/operations/backup.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/operating/backup.md").read_text()
 
 
 @pytest.fixture(autouse=True)

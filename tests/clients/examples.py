@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-PAGE = Path(__file__).parents[2] / "docs" / "integrations" / "neo4j-clients.md"
+PAGE = Path(__file__).parents[2] / "docs" / "database" / "neo4j-clients.md"
 
 
 def example(heading: str, url: str) -> str:

@@ -17,7 +17,7 @@ from tests.campaigns import count
 from tests.ports import free_port
 
 pytestmark = pytest.mark.skipif(not (shutil.which("nginx") or os.environ.get("CI")), reason="needs nginx")
-MANUAL = Path(__file__).parents[2] / "docs/operations/cluster.md"
+MANUAL = Path(__file__).parents[2] / "docs/operating/cluster.md"
 WRITE = "CREATE (:Balanced {key: $key})"
 
 

@@ -314,7 +314,9 @@ def _outcomes() -> dict[str, tuple[str, list[str]]]:
 
 def memory_statements() -> str:
     """List each statement once, under the first example that runs it."""
-    parts = {"# The statements behind the examples of docs/memory/operations.md, each where it first runs.": None}
+    parts = {
+        "# The statements behind the examples of docs/reference/memory-operations.md, each where it first runs.": None
+    }
     for name, (_, texts) in _outcomes().items():
         parts |= dict.fromkeys([f"# {name}", *texts])
     return "\n\n".join(parts) + "\n"
@@ -329,7 +331,7 @@ def memory_page(note: str) -> str:
         "",
         "Each operation is a method, `db.memory.store(...)`; a procedure, `CALL memory.store(...)`; an HTTP route,",
         "`POST /api/v1/memory/store`; a command, `memoradb memory store`; and most are",
-        "[tools for assistants](../operations/mcp.md). The inputs are the same everywhere. Over HTTP they are",
+        "[tools for assistants](../memory/mcp.md). The inputs are the same everywhere. Over HTTP they are",
         "fields of one JSON object. A procedure takes the method's positional arguments, followed by a map of the",
         "keyword arguments. The method `store_all` is the command `store-all`, and the procedure and route `storeAll`.",
         "",

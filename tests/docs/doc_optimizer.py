@@ -193,7 +193,7 @@ which of several equally short paths is returned. Tests disable and enable each 
 compare with a reference interpreter.
 
 This page describes the process and shows a plan before and after each rule. Use [EXPLAIN or
-PROFILE](memql/explain-profile.md) to see your own plans. [Planner design](architecture/planning.md) gives the reasons
+PROFILE](../memql/explain-profile.md) to see your own plans. [Planner design](../design/planning.md) gives the reasons
 behind the design.
 
 ## How a query becomes a plan
@@ -310,7 +310,7 @@ with memoradb.open() as db:
 True
 ```
 
-`memoradb.memql.rewrite.switches` lists all names. To add a rule, see [Contributing](../CONTRIBUTING.md).
+`memoradb.memql.rewrite.switches` lists all names. To add a rule, see [Contributing](../../CONTRIBUTING.md).
 """
 
 _RULES = """

@@ -11,9 +11,9 @@ from msgspec import Struct
 import memoradb
 
 INTRODUCTION = """\
-[The Python API](../operations/python-api.md) explains these by example. Every name on this page, and every
-[error](../memql/errors.md), can be imported from `memoradb`. The methods of `db.memory` are the
-[memory operations](../memory/operations.md), and the classes of their results are in `memoradb.memory.results`."""
+[The Python API](../database/python.md) explains these by example. Every name on this page, and every
+[error](errors.md), can be imported from `memoradb`. The methods of `db.memory` are the
+[memory operations](memory-operations.md), and the classes of their results are in `memoradb.memory.results`."""
 
 FUNCTIONS = ("open", "connect", "tables")
 WITH_METHODS = ("Database", "Transaction", "Result", "Record", "Backup", "Node", "Relationship", "Path")

@@ -33,16 +33,19 @@ NOTE = "<!-- Made from the code's declarations by `make generate`: do not edit. 
 FAMILIES = {
     "aggregate": (
         "Aggregating functions",
-        "These compute one value from a group of rows: see [Aggregates](../reading.md#aggregates).",
+        "These compute one value from a group of rows: see [Aggregates](../../memql/reading.md#aggregates).",
     ),
     "numeric": ("Numbers", "Integers and floats; a result that does not fit 64 bits is an error."),
     "text": ("Strings", "Positions are zero-based character offsets."),
     "lists": ("Lists", "`size`, `reverse` and `isEmpty` also accept strings."),
     "graph": ("Graph elements and maps", "Nodes, relationships, paths, and their properties."),
-    "temporal": ("Temporal functions", "See [Temporal values](../expressions.md#dates-times-and-durations)."),
-    "vector": ("Vectors and points", "See [Vectors](../search.md#vectors) and [Points](../expressions.md#points)."),
+    "temporal": ("Temporal functions", "See [Temporal values](../../memql/expressions.md#dates-times-and-durations)."),
+    "vector": (
+        "Vectors and points",
+        "See [Vectors](../../memql/search.md#vectors) and [Points](../../memql/expressions.md#points).",
+    ),
     "conversion": ("Conversion", "A string that cannot be parsed gives null; an unsupported type is an error."),
-    "ai": ("Embedding", "Text to vectors: see [Embed text](../search.md#embed-text)."),
+    "ai": ("Embedding", "Text to vectors: see [Embed text](../../memql/search.md#embed-text)."),
 }
 
 
@@ -127,7 +130,12 @@ def function_page(family: str, database: Database) -> str:
 def _people_directive(lines: list[str]) -> list[str]:
     if any(line.startswith("<!-- database") for line in lines):
         return []
-    return ["To follow these examples, [load the people graph](../people.md).", "", "<!-- database: people -->", ""]
+    return [
+        "To follow these examples, [load the people graph](../../memql/people.md).",
+        "",
+        "<!-- database: people -->",
+        "",
+    ]
 
 
 # --- procedures --------------------------------------------------------------
@@ -136,9 +144,9 @@ def _people_directive(lines: list[str]) -> list[str]:
 def procedures_page(database: Database) -> str:
     """Generate the page of built-in procedures."""
     lines = ["# Procedures", "", NOTE, ""]
-    lines += ["[CALL](reading.md#call-a-procedure) runs a procedure as part of the calling statement."]
+    lines += ["[CALL](../memql/reading.md#call-a-procedure) runs a procedure as part of the calling statement."]
     lines += [
-        "A `?` marks a nullable type. The [mode](reading.md#call-a-procedure) says whether a procedure writes",
+        "A `?` marks a nullable type. The [mode](../memql/reading.md#call-a-procedure) says whether a procedure writes",
         "in the caller's transaction. `READ` procedures such as `sync.join` still write files or commit on their own.",
         "",
     ]
@@ -159,7 +167,13 @@ def procedures_page(database: Database) -> str:
 
 def names_page(family: str, database: Database) -> str:
     """Generate the list of the names of APOC or GDS."""
-    lines = [f"# {family.upper()}: all names", "", NOTE, "", f"[{family.upper()}]({family}.md) says how they are used."]
+    lines = [
+        f"# {family.upper()}: all names",
+        "",
+        NOTE,
+        "",
+        f"[{family.upper()}](../memql/{family}.md) says how they are used.",
+    ]
     engine = database.query_engine
     for title, declared in (("Functions", engine.functions), ("Procedures", engine.procedures)):
         lines += ["", f"## {title}", ""]
@@ -327,13 +341,13 @@ def _table_page(title: str, lead: str, head: str, rows: list[str]) -> str:
 def settings_page() -> str:
     words = {"None": "", "True": "true", "False": "false"}
     rows = [f"| `{s.name}` | {words.get(str(s.default), s.default)} | {s.help} |" for s in SETTINGS.values()]
-    lead = "`memoradb serve` takes these from [a flag, the environment or a file](../operations/running.md#settings)."
+    lead = "`memoradb serve` takes these from [a flag, the environment or a file](../operating/running.md#settings)."
     return _table_page("Settings", lead, "| Setting | Default | Meaning |", rows)
 
 
 def metrics_page() -> str:
     rows = [f"| `{name}` | {kind_of(name)} | {HELP[name]} |" for name in sorted(HELP)]
-    lead = "A server has [those that apply to it](../operations/monitoring.md#metrics). In the Prometheus format, the "
+    lead = "A server has [those that apply to it](../operating/monitoring.md#metrics). In the Prometheus format, the "
     lead += "histogram `statement_seconds`\nalso has the time of statements by protocol, from 0.5 ms to 60 s."
     return _table_page("Metrics", lead, "| Name | Kind | Meaning |", rows)
 
@@ -343,7 +357,7 @@ def metrics_page() -> str:
 
 def pages() -> dict[Path, Callable[[], str]]:
     """Map each generated page's path to its generator."""
-    folder = ROOT / "docs" / "memql"
+    folder = ROOT / "docs" / "reference"
     found: dict[Path, Callable[[], str]] = {
         folder / "functions" / f"{family}.md": lambda family=family: function_page(family, _people())
         for family in FAMILIES
@@ -355,11 +369,11 @@ def pages() -> dict[Path, Callable[[], str]]:
         folder / "errors.md": errors_page,
         folder / "limits.md": limits_page,
         folder / "keywords.md": keywords_page,
-        ROOT / "docs" / "reference" / "settings.md": settings_page,
-        ROOT / "docs" / "reference" / "metrics.md": metrics_page,
-        ROOT / "docs" / "reference" / "commands.md": lambda: commands_page(NOTE),
-        ROOT / "docs" / "reference" / "python.md": lambda: python_page(NOTE),
-        ROOT / "docs" / "optimizer.md": lambda: optimizer_page(NOTE),
-        ROOT / "docs" / "memory" / "operations.md": lambda: memory_page(NOTE),
+        folder / "settings.md": settings_page,
+        folder / "metrics.md": metrics_page,
+        folder / "commands.md": lambda: commands_page(NOTE),
+        folder / "python.md": lambda: python_page(NOTE),
+        folder / "optimizer.md": lambda: optimizer_page(NOTE),
+        folder / "memory-operations.md": lambda: memory_page(NOTE),
         ROOT / "tests" / "golden" / "memory_statements.memql": memory_statements,
     }

@@ -91,7 +91,7 @@ def test_the_chatbot_remembers_each_user_apart(tmp_path: Path, monkeypatch: pyte
 @pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 def test_the_javascript_example_gets_its_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("MEMORADB_TOKEN", "a-token")
-    page = (EXAMPLES.parent / "docs" / "guides" / "chatbot.md").read_text("utf-8")
+    page = (EXAMPLES.parent / "docs" / "memory" / "chatbot.md").read_text("utf-8")
     with serve(token="a-token") as served:
         script = page.split("```javascript\n")[1].split("```")[0].replace("http://127.0.0.1:8080", served.http_url)
         assert served.http_url in script

@@ -78,7 +78,7 @@ def test_a_page_names_the_graph_that_its_examples_need() -> None:
 def test_python_examples_can_be_pasted_at_the_prompt() -> None:
     """There, an empty line ends a block, and a block must end with one."""
     refused = []
-    for page in (read_page(path) for path in PAGES if path.parent.name != "architecture"):  # those define classes
+    for page in (read_page(path) for path in PAGES if path.parent.name != "design"):  # those define classes
         for block in (block for block in page.examples if block.language == "python"):
             pending = []
             try:

@@ -8,7 +8,7 @@ import pytest
 from tests.docs.doc_runner import ROOT
 
 NAMES = ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md")
-PAGES = [ROOT / name for name in NAMES] + sorted((ROOT / "docs").rglob("*.md"))
+PAGES = [ROOT / name for name in NAMES] + sorted([*ROOT.glob("docs/**/*.md"), *ROOT.glob("bench/reports/*.md")])
 _LINK = re.compile(r"\[[^\]\[]*\]\((?P<target>[^)\s]+)\)")
 _FENCED = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 _CODE = re.compile(r"`[^`\n]*`")

@@ -10,7 +10,7 @@ from tests.sample.queries import QUESTIONS
 
 
 def test_the_questions_are_those_of_the_sample() -> None:
-    page = ROOT / "docs" / "sample.md"
+    page = ROOT / "docs" / "database" / "sample.md"
     shown = [b.text for b in read_page(page).examples if b.language == "memql"]
     assert shown == [q.query for q in QUESTIONS]
     words = " ".join(page.read_text("utf-8").split())

@@ -13,7 +13,7 @@ from memoradb.memory.schema import MemoryType, Source, Status
 from tests.exchange.app_exports import APP_EXPORTS
 from tests.exchange.exports import EXPORTS
 
-PAGE = (Path(__file__).parents[2] / "docs/memory/schema.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/reference/memory-schema.md").read_text("utf-8")
 INTERNAL_LABELS = {"ImportedDocument"}
 
 

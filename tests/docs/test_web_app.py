@@ -1,4 +1,4 @@
-"""The application of ``docs/guides/application.md`` answers 200 for exactly the writes that it has stored."""
+"""The application of ``docs/database/application.md`` answers 200 for exactly the writes that it has stored."""
 
 import json
 import re
@@ -78,5 +78,5 @@ def test_the_applications_own_tests_pass(tmp_path):
 
 def test_the_guide_shows_the_code_that_runs():
     code = "".join((EXAMPLES / name).read_text("utf-8") for name in ("web_app.py", "test_web_app.py"))
-    blocks = re.findall(r"(?s)```py\n(.*?)```", (ROOT / "docs/guides/application.md").read_text("utf-8"))
+    blocks = re.findall(r"(?s)```py\n(.*?)```", (ROOT / "docs/database/application.md").read_text("utf-8"))
     assert len(blocks) > 4 and [block for block in blocks if block not in code] == []

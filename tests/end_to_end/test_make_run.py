@@ -44,7 +44,9 @@ def paste(line: str, cwd: Path) -> str:
 def paste_examples(checkout: Path, ports: Ports) -> None:
     """Type the examples of README and the sample's page into a shell or Python's prompt, and compare the output."""
     # The results of the sample's MemQL blocks depend on the version of Python.
-    of_sample = [block for block in read_page(checkout / "docs/sample.md").examples if block.language != "memql"]
+    of_sample = [
+        block for block in read_page(checkout / "docs/database/sample.md").examples if block.language != "memql"
+    ]
     assert [block.language for block in of_sample] == ["bash", "bash", "python"]
     for block in (*read_page(checkout / "README.md").examples, *of_sample):
         text = block.text.replace("8080", str(ports.http)).replace("7688", str(ports.wire))

@@ -62,7 +62,7 @@ def test_four_processes_add_cognify_search_and_delete_in_one_dataset(tmp_path):
 
 @pytest.mark.parametrize("access_control", [True, False])
 def test_the_documented_program_runs(tmp_path, access_control):
-    (example,) = read_page(ROOT / "docs/integrations/cognee.md").examples
+    (example,) = read_page(ROOT / "docs/database/cognee.md").examples
     program = f"from cognee.tests.journeys import mock_ai\nmock_ai.install_all()\n{example.text}"
     env = os.environ | environment(tmp_path) | {"ENABLE_BACKEND_ACCESS_CONTROL": str(access_control)}
     assert "Rome" in subprocess.check_output([sys.executable, "-c", program], env=env, cwd=tmp_path, text=True)

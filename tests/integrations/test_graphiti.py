@@ -126,7 +126,7 @@ def test_searches_among_ten_thousand_entities_use_indexes(db, monkeypatch):
 def test_the_documented_program_runs(tmp_path, monkeypatch):
     monkeypatch.setattr("graphiti_core.Graphiti", scripted)
     monkeypatch.chdir(tmp_path)
-    page = read_page(ROOT / "docs/integrations/graphiti.md")
+    page = read_page(ROOT / "docs/database/graphiti.md")
     (example,) = page.examples
     with PageRun(page, tmp_path) as run:
         assert run.run(example).text.strip() == example.result.text.strip()

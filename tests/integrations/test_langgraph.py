@@ -113,7 +113,7 @@ def test_vectors_of_the_wrong_length_store_nothing():
 def test_the_documented_graph_runs(tmp_path, monkeypatch):
     pytest.importorskip("langgraph.graph")
     monkeypatch.chdir(tmp_path)
-    page = read_page(ROOT / "docs/integrations/langgraph.md")
+    page = read_page(ROOT / "docs/database/langgraph.md")
     (example,) = page.examples
     with PageRun(page, tmp_path) as run:
         assert run.run(example).text.strip() == example.result.text.strip()

@@ -47,10 +47,13 @@ def examples(page):
     return [(block.database, block.flags, block.text, block.result and block.result.text) for block in promised(page)]
 
 
+TODAY = [examples(read_page(page)) for page in (ROOT / "README.md", *ROOT.glob("docs/**/*.md"))]
+
+
 def has_changed(name):
-    """The examples of the other pages run with today's manual."""
+    """The examples of the other pages run with today's manual, where some page begins with them."""
     old = examples(parse_page(PAGES[name], ROOT / name))
-    return old != (examples(read_page(ROOT / name)) if (ROOT / name).exists() else [])[: len(old)]
+    return all(old != new[: len(old)] for new in TODAY)
 
 
 def problem_of(run, block):

@@ -10,7 +10,7 @@ import yaml
 
 ROOT = Path(__file__).parents[2]
 RULES = ROOT / "examples/deploy/alerts.yml"
-MANUAL = ROOT / "docs/operations/monitoring.md"
+MANUAL = ROOT / "docs/operating/monitoring.md"
 
 
 def promtool(*arguments, text=None):

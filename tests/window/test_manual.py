@@ -25,7 +25,7 @@ SEARCHES = {
 
 
 def is_for_contributors_or_a_list_of_names(page):
-    return page.parent.name == "architecture" or page.stem in ("optimizer", "apoc-names", "gds-names")
+    return page.parent.name in ("design", "contributing") or page.stem in ("optimizer", "apoc-names", "gds-names")
 
 
 def test_the_navigation_has_every_page_for_users_once():

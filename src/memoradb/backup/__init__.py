@@ -1,4 +1,4 @@
-"""Backups of a running database, and restoring them to any moment. docs/architecture/backup.md has the format.
+"""Backups of a running database, and restoring them to any moment. docs/design/backup.md has the format.
 
 - ``api`` is ``memoradb.Backup``; start there. ``procedures`` offers it to statements.
 - ``target`` is the protocol of the place that holds a backup; ``folder`` and ``object_store`` (with ``aws``)

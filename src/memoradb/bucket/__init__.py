@@ -1,4 +1,4 @@
-"""Databases that live in an object store, with the local disk as a cache. docs/architecture/bucket.md has the design.
+"""Databases that live in an object store, with the local disk as a cache. docs/design/fleet.md has the design.
 
 - ``bucket`` lists, creates, claims and drops them; start there.
 - ``owner`` commits the log of one claimed database.

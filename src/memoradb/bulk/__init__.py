@@ -1,6 +1,6 @@
 """Bulk import and export. ``imports`` and ``exports`` have the methods of ``Database``.
 
-An import is a pipeline: read, plan, map, load. docs/architecture/import.md follows one through it. ``inputs`` opens
+An import is a pipeline: read, plan, map, load. docs/design/import.md follows one through it. ``inputs`` opens
 what the ``import_options`` name, ``running`` loads it, and ``hints`` writes the arguments that messages name. The
 folders are layers, and each may import only those below it:
 

@@ -9,7 +9,7 @@ from tests.docs.doc_runner import ROOT, PageRun
 from tests.memory.embed.models import GUIDE_PASSAGE, GUIDE_QUESTION, downloads
 from tests.server.served import serve
 
-GUIDE = ROOT / "docs/guides/graphrag.md"
+GUIDE = ROOT / "docs/database/graphrag.md"
 STATEMENT = GUIDE.read_text("utf-8").split('statement = """')[1].split('"""')[0]
 
 

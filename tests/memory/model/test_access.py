@@ -188,7 +188,7 @@ def test_the_guard_hides_the_same_step_by_step_as_at_once(db):
 
 
 def test_the_architecture_shows_the_table():
-    text = (Path(__file__).parents[3] / "docs/architecture/memory.md").read_text("utf-8")
+    text = (Path(__file__).parents[3] / "docs/design/memory.md").read_text("utf-8")
     for audience, rules in TABLE.items():
         is_filter = audience in list(Audience)[-3:]
         columns = [Restriction.PERSONAL, Restriction.ARCHIVE] if is_filter else list(Restriction)

@@ -61,7 +61,7 @@ def test_a_stage_cannot_add_what_the_caller_may_not_get(monkeypatch, place, is_m
 
 
 def test_the_design_page_lists_the_stages_in_their_order():
-    page = (ROOT / "docs" / "architecture" / "recall.md").read_text("utf-8")
+    page = (ROOT / "docs" / "design" / "recall.md").read_text("utf-8")
     section = page.partition("\n## Stages\n")[2].partition("\n## ")[0]
     listed = re.findall(r"^\| ([a-z ]+) \|", section, re.MULTILINE)
     for pipeline in vars(pipelines).values():

@@ -1,4 +1,4 @@
-"""A graph as Parquet tables that other engines query. docs/architecture/open-tables.md has the format.
+"""A graph as Parquet tables that other engines query. docs/design/tables.md has the format.
 
 - ``manifest`` lists the files of a set of tables; start there. ``places`` reads and writes folders and object stores.
 - ``export`` writes a snapshot, with the columns of ``arrays``, to which ``layout`` gives names and ids. ``iceberg``
