@@ -5,10 +5,11 @@ The examples run in order on one store, and the MemQL statements they execute ar
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
-from typing import Any, get_args
+from typing import Any, NamedTuple, get_args
 from unittest.mock import patch
 
 from memoradb.memory.call import Call
@@ -279,26 +280,81 @@ def _fields(kind: Any) -> dict[str, Any]:
 SELECTION = _fields(Selection)
 
 
-def _row(name: str, hint: Any, note: str = "") -> str:
-    return f"| `{name}` | {_type(hint)} | {described(hint)['description']}{note} |"
+COMMON_FROM = 3
+"""The number of operations from which an input or output with the same description is described once."""
 
 
-def _section(operation: Operation[..., Any], shown: str) -> Iterator[str]:
-    yield from (f"## {operation.method}", "", operation.description, "")
-    yield from ("| Input | Type | Description |", "|---|---|---|")
-    selects = SELECTION.keys() <= {parameter.name for parameter in operation.parameters}
+class Entry(NamedTuple):
+    """An input or output of an operation."""
+
+    name: str
+    kind: str
+    description: str
+    note: str = ""
+    """That it is required, or its default. Operations that share an entry may differ in this."""
+
+    @staticmethod
+    def of(name: str, hint: Any, note: str = "") -> Entry:
+        return Entry(name, _type(hint), described(hint)["description"], note)
+
+    def without_note(self) -> Entry:
+        return self._replace(note="")
+
+    def label(self) -> str:
+        return f"`{self.name}` ({self.note})" if self.note else f"`{self.name}`"
+
+
+def _selects(operation: Operation[..., Any]) -> bool:
+    return SELECTION.keys() <= {parameter.name for parameter in operation.parameters}
+
+
+def _inputs(operation: Operation[..., Any]) -> Iterator[Entry]:
+    """Yield an operation's inputs, without the filters if it has them all."""
     for parameter in operation.parameters:
-        if selects and parameter.name in SELECTION:
+        if parameter.name in SELECTION and _selects(operation):
             continue
-        default = "" if parameter.default is None else f" Default: `{str(parameter.default).lower()}`."
-        yield _row(parameter.name, parameter.type, " *Required.*" if parameter.is_required else default)
-    if selects:
-        yield "| ... | | [filters](#filters) |"
-    yield from ("", "| Output | Type | Description |", "|---|---|---|")
+        default = "" if parameter.default is None else f"default `{str(parameter.default).lower()}`"
+        yield Entry.of(parameter.name, parameter.type, "required" if parameter.is_required else default)
+
+
+def _outputs(operation: Operation[..., Any]) -> Iterator[Entry]:
     fields = _fields(operation.result)
-    own = [name for name in fields if name not in Written.__struct_fields__]
-    yield from (_row(name, fields[name]) for name in (*own, *(fields.keys() - own)))
-    yield from ("", "```memql", EXAMPLES[operation.name], "```", "", "```text", *shown.split("\n"), "```", "")
+    for name in sorted(fields, key=lambda name: name in Written.__struct_fields__):
+        yield Entry.of(name, fields[name])
+
+
+def _common(entries_of: Callable[[Operation[..., Any]], Iterable[Entry]]) -> list[Entry]:
+    """Choose the most frequent entry of each name, so that a name alone is unambiguous."""
+    counts = Counter(entry.without_note() for operation in OPERATIONS.values() for entry in entries_of(operation))
+    common: dict[str, Entry] = {}
+    for entry, count in counts.most_common():
+        if count >= COMMON_FROM:
+            common.setdefault(entry.name, entry)
+    return sorted(common.values())
+
+
+def _table(title: str, entries: Iterable[Entry]) -> list[str]:
+    rows = [f"| {entry.label()} | {entry.kind} | {entry.description} |" for entry in entries]
+    return [f"| {title} | Type | Description |", "|---|---|---|", *rows, ""]
+
+
+def _own_and_common(title: str, entries: list[Entry], common: list[Entry]) -> Iterator[str]:
+    """Describe the entries that are an operation's own, and name the others."""
+    if own := [entry for entry in entries if entry.without_note() not in common]:
+        yield from _table(title, own)
+    if named := [entry.label() for entry in entries if entry not in own]:
+        yield from (f"[Common {title.lower()}s](#common-{title.lower()}s): {', '.join(named)}.", "")
+
+
+def _section(operation: Operation[..., Any], shown: str, inputs: list[Entry], outputs: list[Entry]) -> Iterator[str]:
+    yield from (f"## {operation.method}", "", operation.description, "")
+    if positional := [f"`{parameter.name}`" for parameter in operation.parameters if not parameter.is_option]:
+        yield from (f"Positional arguments: {', '.join(positional)}.", "")
+    yield from _own_and_common("Input", list(_inputs(operation)), inputs)
+    if _selects(operation):
+        yield from ("It also takes the [filters](#filters).", "")
+    yield from _own_and_common("Output", list(_outputs(operation)), outputs)
+    yield from ("```memql", EXAMPLES[operation.name], "```", "", "```text", *shown.split("\n"), "```", "")
 
 
 @cache
@@ -342,20 +398,21 @@ def memory_page(note: str) -> str:
         "about their activity, such as `learn`, `recipients` and `undo_span`, find nothing.",
         "",
     ]
+    inputs = _common(_inputs)
+    outputs = _common(_outputs)
     for name, (shown, _) in _outcomes().items():
-        lines += _section(OPERATIONS[name], shown)
+        lines += _section(OPERATIONS[name], shown, inputs, outputs)
     lines += [
         "## Filters",
         "",
         "Search operations also accept these filters. A memory must match all the filters given.",
         "",
     ]
-    lines += [
-        "| Input | Type | Description |",
-        "|---|---|---|",
-        *(_row(name, hint) for name, hint in SELECTION.items()),
-        "",
-    ]
+    lines += _table("Input", (Entry.of(name, hint) for name, hint in SELECTION.items()))
+    lines += ["## Common inputs", "", "Each operation names those of these that it takes.", ""]
+    lines += _table("Input", inputs)
+    lines += ["## Common outputs", "", "Each operation names those of these that it returns.", ""]
+    lines += _table("Output", outputs)
     return "\n".join(lines)
 
 
