@@ -1,6 +1,23 @@
 """The messages between a member's engine and its voter. Their link delivers them in order, or breaks.
 
 Both ends run the same release, so the encoding may change freely.
+
+The leader's engine applies a change before it commits. Three rules make this safe:
+
+- The engine counts from its own state. Each session begins with the position that the engine has, and it ignores
+  whatever the voter said before answering that.
+- The engine writes only under a *grant*. The voter gives one when its whole log is committed and sent to the engine. A
+  proposal names its grant and index, and the voter drops one that does not fit.
+- The voter asks for the grant back before a membership change or a transfer. The engine first sends the proposals that
+  it has, so none of them fails.
+
+A proposal that is not committed ends in one of three ways:
+
+- Another entry took its index, or a new grant begins before it. The writer gets the retryable ``ProposalDropped``, and
+  the graph is rebuilt from a checkpoint and the log.
+- A checkpoint replaces the log. The writer gets ``OutcomeUnknown``, and the graph is loaded from that checkpoint.
+- The engine learns nothing for 5 s without leadership. The writer gets ``OutcomeUnknown``, and the change stays hidden
+  until the outcome is known.
 """
 
 from __future__ import annotations

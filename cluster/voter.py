@@ -9,6 +9,14 @@ Its driver works in turns, in one thread:
 
 The leader's engine applies a change before it proposes it, so it must know the index in advance. A *grant* gives it the
 end of the log. To append anything else, or to hand over, the voter first asks for the grant back.
+
+A member that lags, is drained or has little disk left is *reluctant*: it votes, but waits six more election timeouts
+before it stands. A leader whose engine or disk is in trouble hands over.
+
+An engine is judged by its progress, since one entry can keep all members busy for a minute. While it applies an entry,
+it reports at its checks for cancellation, at most four times a second. It counts as stuck after ten seconds without an
+answer or a report. A report confirms no entry, and a busy member stays reluctant. If one is elected nevertheless, it
+hands over to the first member that has finished the entry.
 """
 
 from __future__ import annotations

@@ -5,6 +5,14 @@ after the sync they depend on, and committed entries are applied. The caller sup
 
     receive(message), tick(count), propose(...), read(...)     then send the messages in ``outbox``
     needs_sync                                                 then sync the log and call ``synced``
+
+Recovery from corruption follows Alagappan et al. (2018). A damaged member truncates its log at the bad checksum,
+increments a *loss* counter in its superblock, and stops voting and campaigning. Its replies carry the counter. When
+that grows, the leader resets the follower's progress, and excludes it from quorums until it has the whole log. The
+leader then confirms the repair, and the member votes again from the next term.
+
+Damaged checkpoint files are fetched from another member by content hash. A directory that was restored from an old copy
+counts as a loss too: at its start, or else once a heartbeat shows that the leader knows of entries that it lacks.
 """
 
 from __future__ import annotations

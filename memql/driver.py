@@ -1,4 +1,11 @@
-"""Pull a plan's operators to their end, and build the statement's result with its summary."""
+"""Pull a plan's operators to their end, and build the statement's result with its summary.
+
+In Python, a statement finishes before any row is returned, so the whole result counts against its memory limit.
+
+An embedded read of the memory outside a transaction is a *direct call* (``Options.is_direct``). It is admitted, listed,
+limited and cancelled like its CALL statement, but needs no plan, and returns its typed result instead of rows. That
+result is copied, unless the operation declares ``is_fresh``.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,10 @@
 """Validate client parameters and convert them to engine values.
 
 Values enter the engine here, also those that a user's procedure returns. The result shares nothing mutable with them.
+
+``exec.runtime.materialise`` copies what goes out, and the change feed does likewise. Arrays are copied when they become
+columns or come from an embedder. Rows of one result may share an element. ``tests/test_ownership.py`` finds the public
+calls, and edits all that they take and return.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ plans of their own, cached under the same keys with the values appended. All oth
 
 A caller that can restart its statement may get a draft (``optimize.drafts``). The full plan replaces that when it is
 due, or as soon as another kind of caller asks.
+
+A fingerprint keeps the literals of RETURN and WITH, where they name columns, and those that shape the plan: LIMIT, the
+lengths of patterns, and CASE. If the thread that plans it fails, a waiting one takes over.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Such a plan depends only on its text, the indexes and a size class. The planner sees a ``TypicalGraph`` in place of the
 data, and no parameter values, and runs give it no feedback. So a plan holds nothing that could be erased or closed, and
 what a caller cannot see has no effect on the order of its rows.
+
+The price is that a listing whose filter matches almost nothing first tries an ordered index, and only then scans.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ and copy, and a past state has the zone that it had. None means UTC.
 
 The memory layer reads times without a zone in the store's zone, and Cypher's functions read them in UTC. Whatever
 selects a past state therefore refuses such a time if the two differ.
+
+Since the UUID and the initial zone are not in the log, whatever makes a copy must pass both on: a backup's catalog, a
+salvage, and the answer to a joining member.
 """
 
 from __future__ import annotations

@@ -9,6 +9,12 @@ So the token is only ever sent to a member of the cluster that it names.
 
 A machine that waits to form a cluster is a *candidate*. It sends an empty field in place of the certificate. Another
 candidate then sends a random challenge, and gets an answer that is sealed with the token and that challenge.
+
+The token's secret derives from the authority's key and a salt in the roster, which changes with the token. A joiner
+gets the key only after the leader has confirmed the salt.
+
+A token for forming a cluster is older than the authority, and so cannot hold its fingerprint. Instead, the serial
+number of the authority's certificate is an HMAC of its public key under that token, which joiner and member both check.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""How slow a voter has been lately, and the timeouts that allow for it and its peers."""
+"""How slow a voter has been lately, and the timeouts that allow for it and its peers.
+
+The election timeout is ten times the 99th percentile of sync times, plus the round trip, plus twice the timer's worst
+lateness. Members exchange these figures, so a follower allows for a slow leader. Time for which a voter was itself
+stalled does not count as anybody's silence.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Sending a checkpoint to a member that is far behind, and receiving one. See ``consensus.transfer``.
 
 All reading, writing and hashing happens in jobs, and no more than one piece of a file is in memory.
+
+A member that is behind the leader's last two checkpoints is sent the newest one.
 """
 
 from __future__ import annotations

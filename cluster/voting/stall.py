@@ -1,4 +1,9 @@
-"""Notices that a write to a voter's log does not return. All times are ticks."""
+"""Notices that a write to a voter's log does not return. All times are ticks.
+
+A leader applies only what its own disk has synced, so a sync that hangs stops all writes. It hands over once a majority
+has been ahead of its disk for three seconds, or for twice its previous sync if that is longer. Equally slow members are
+not that far ahead, and so keep their leader. A stalled leader with no entry in flight appends an empty one to find out.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,17 @@
 
 A joint configuration needs separate majorities of the old and the new voters (paper, section 6; dissertation 4.3). A
 voter that is demoted to learner keeps its vote in the old half until the joint configuration ends.
+
+A change is rejected unless new voters have caught up, and a majority of the new configuration is reachable. A leader
+allows one pending change at a time, so consecutive majorities overlap.
+
+A member adopts a configuration when it applies the entry, not on append. This needs two extra rules, and the simulator
+finds failures without either:
+
+- Each membership entry is persisted with the current commit index. Otherwise a restarted member could campaign under a
+  configuration that is two changes old, and two leaders could be elected.
+- A vote refusal carries the voter's commit index. Otherwise a candidate that missed a change's commit could wait
+  forever for votes from removed members.
 """
 
 from __future__ import annotations

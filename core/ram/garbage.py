@@ -1,6 +1,8 @@
 """Control over Python's garbage collector, and over freeing millions of objects. Both stop all threads.
 
 The collector is changed only in MemoraDB's own commands (see ``tuning``).
+
+``memoradb serve`` exempts the survivors of a slow collection from further ones, for up to ten minutes.
 """
 
 from __future__ import annotations

@@ -6,4 +6,7 @@
 - ``upkeep`` puts them into the index, after a commit or in the background.
 
 An entry has nothing that depends on the clock, the time zone or the reader, and no text of another memory.
+
+The doc values are a record of 64 bytes. The stored fields are about 300 bytes of MessagePack, plus the text unless that
+is long. Each release makes its own entries.
 """

@@ -1,4 +1,12 @@
-"""Read the entries of memories in one view: from the index where it has them, and otherwise from the graph."""
+"""Read the entries of memories in one view: from the index where it has them, and otherwise from the graph.
+
+A reader may not use an entry in these cases:
+
+- Its node has changed since the reader's snapshot. The index remembers the last 256 commits that outdated an entry.
+- Its node is linked to one that is hidden from the reader, of which the entry would tell.
+- The reader is a transaction that has written, or a serializable one, whose reads must be recorded. The latter does use
+  the index to scan a whole corpus, and then counts as having read all that the rules name.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 A commit makes the entries of its new memories, and a few others. So does a search, for what has come by another way.
 The rest is left to a background job. The next checkpoint stores what it has done, so the next process goes on there.
+
+A commit does this after it is durable, outside the writer lock. The job goes newest first, works half of the time, and
+takes about two seconds for each 10,000 memories. If searches come between the commits, a commit also prepares the
+full-text index for the next one.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Find the replies whose turn changed a file that a question names.
 
 The index is built in memory from the property ``changed``, so it covers what any release has captured.
+
+Such files count like cues of the reply. A question names one by the end of its path, such as ``ledger/router.py``, or
+by ``router`` if no text has that word.
 """
 
 from __future__ import annotations

@@ -2,6 +2,15 @@
 
 Scores cannot tell that, since they fall slowly for any question. ``match`` does: a question for a single fact has one
 memory that covers it best, and a question for a list or a sum has many that cover it equally.
+
+``context`` and a model's ``recall`` rank a hundred hits, even for a page of ten, and all of them are counted here. A
+match is good if it has words or the meaning of the question itself, and its ``match`` is at least 0.3 and near the
+best. A passage of a long text needs 0.55, since one of many passages matches by chance. A reply that only echoes its
+prompt does not count.
+
+If most of the given memories match alike, they are a list, and all that match as well are good. Below a better match,
+weak ones are alike too, so only amounts that add up count there. If a tool's results exceed the size of a reply,
+``server.mcp.calls`` first drops quotes, and then repeats the call with a lower limit, so that the count stays right.
 """
 
 from __future__ import annotations

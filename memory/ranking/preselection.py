@@ -1,4 +1,9 @@
-"""Select the passages that are worth scoring: in a large corpus, by the rarer words of a question."""
+"""Select the passages that are worth scoring: in a large corpus, by the rarer words of a question.
+
+Up to 1,024 passages, all matches are scored and the question's vector is compared with every memory, which is faster
+than choosing. Beyond that, the nearest vectors select too, and there are at least four passages for each requested
+result. A passage also counts without a matching word if the question names its speaker or asks only about its date.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,16 @@
-"""The parts of a recall, as EXPLAIN and PROFILE show them below its procedure call."""
+"""The parts of a recall, as EXPLAIN and PROFILE show them below its procedure call.
+
+Times and rows are summed over the statement's calls. The time of the stages counts towards ``ReadMemories``. Rows are:
+
+    AnalyseQuestion   search terms
+    SearchPassages    passages that were chosen for ranking and passed the filters
+    EmbedQuestion     1, or 0 if the embedder gave no vector
+    SearchVectors     nearest memories; it scans if the spaces are small or no index of that length is online
+    FilterPassages    passages that passed options such as ``since``, each time a search tested them
+    RankPassages      the best ``skip + limit`` memories and four more, in case one is a newer version of a result
+    FollowLinks       passages that were reached from the best hits
+    ReadMemories      results
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Which passages one search may use: the caller's criteria, together with what its audience may read."""
+"""Which passages one search may use: the caller's criteria, together with what its audience may read.
+
+Other spaces are left out before any score or statistic is computed. For a model, so are withheld memories. A withheld
+message only leaves a gap: its neighbours do not become adjacent. A program may read withheld memories, so the names of
+their topics can lead to links in its searches. A program's search also leaves out messages with an old ``REPEATS``
+relationship to a corrected or removed memory.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,12 @@
 
 ``selection`` declares the filters that callers see, and ``tests/memory/test_selection.py`` checks that both forms
 agree. The declarations import this module, so it loads ``masks``, and with it NumPy, only for a search.
+
+A condition without a mask of its own runs its predicate on the candidates, which is slower. A speaker is compared after
+Unicode case folding, but with accents. A missing level counts as medium, a missing status as active, and a missing
+space or project as the empty one. A memory without a time is in no period.
+
+Spaces and statuses are no conditions: they choose the corpus, and so affect the scores.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Most of it comes from the doc values. A message that lacks its part was stored by an earlier release, and is read as its
 upgrade will leave it.
+
+Saving a message records its kind, the prompt that it answers, and the kind of session. Its author, and which part of a
+prompt was typed rather than pasted, are computed on reading, because a correction can change its text and source.
 """
 
 from __future__ import annotations

@@ -1,4 +1,20 @@
-"""Compile a plan once it is hot, run its function, and undo a run that gives up."""
+"""Compile a plan once it is hot, run its function, and undo a run that gives up.
+
+Only statements that may run again at any time, and that have no memory limit of their own, are compiled. A lookup by
+key with at most one hop, and a CREATE of constant nodes, are compiled at their first run.
+
+A function gives up on any error, before a notification, and at the end of its budget. New elements may then skip the
+ids that it had taken. What follows depends on the cause:
+
+- If the statement fails in batches too, nothing follows, so one client's errors do not slow down the others.
+- A function that gives up more often than it finishes is paused for 8 to 128 runs.
+- After a bug, the plan stays in batches. The logger ``memoradb.memql.compiled`` gets one error, with the exception's
+  class and code locations, but no statement or value. In pytest's process, that fails the current test.
+
+The budget does not bound a regular expression or the deletion of a node. A function with such work runs with a
+cancellation token and memory accounting. Others are *brief*: without a time limit, or on a server's event loop, they
+are not listed by SHOW TRANSACTIONS, and keep the writer lock until they end.
+"""
 
 from __future__ import annotations
 

@@ -18,4 +18,13 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
   have no dictionary, and ``byte_search`` tests both kinds as bytes.
 - ``grouping``: groups and sorts one batch.
 - ``group_numbers``, ``integer_table``, ``wide_keys``: hash tables that group across batches.
+
+Kernels run from ``KERNEL_ROWS_MIN`` rows, or from 64 if they must prepare arrays. These cases still go row by row:
+
+- temporal constructors with patterns, week dates or zone names in a text, times of day from a text or map, and
+  durations from a text or fractions;
+- temporal arithmetic and truncation with a map of overrides, years beyond 125 million, or named zones with under two
+  rows for each day;
+- slices of lists of mixed types, and lists that come out with over 64 items on average;
+- sorting by a list, and joining on one. Grouping by lists does so from the first batch that does not fit the arrays.
 """

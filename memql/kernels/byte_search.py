@@ -2,6 +2,9 @@
 
 The strings must ascend in their text, as ``Dictionary.pieces`` yields them. A *screen* decides most of them, and leaves
 the others to the same condition on decoded strings.
+
+A dictionary is sorted once statements have spent about as much on doing without its order. So a first top-k does not
+wait for a sort, one of its repetitions does, and later ones compare integers.
 """
 
 from __future__ import annotations

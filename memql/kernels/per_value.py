@@ -6,6 +6,11 @@ evaluates dictionary-encoded input in this way.
 
 The function runs on the first row of each value, in the order of the rows. So it sees no value that no row has, and
 its first error is that of row-by-row evaluation.
+
+If values rarely repeat, the call goes row by row, until half of a batch repeats or the rows are twice the dictionary's
+size. In a statement that writes, the results of a function that may read the graph last for one batch. The caches count
+towards the statement's memory, and a call that would take them over an eighth of it keeps no results between batches.
+The switch is ``kernel per value``.
 """
 
 from __future__ import annotations

@@ -6,6 +6,14 @@ and ``attempts`` starts the statement again with the full plan. So a wrong estim
 
 ``draft_budget`` counts a run's cost from its rows and degrees, so the load of the machine does not change it. Only
 statements whose work can be counted in that way get a draft.
+
+Each batch is charged before the next operator reads it, so a draft stops before it expands a hub. A path search, a
+search in a text and a guard hide work, and rule a draft out. In a transaction, the reads of a stopped draft would cause
+needless conflicts.
+
+The price is near the least that full planning adds, not the mean. A stopped draft then wastes less than half of a first
+run plus 10 ms, which ``make bench-patterns`` checks. The full plan keeps its own thresholds for costly alternatives,
+such as ``EAGER_NS_MIN``, because most statements get no draft.
 """
 
 from __future__ import annotations

@@ -10,6 +10,9 @@ some arguments have few values. It matches the pattern from those alone, and joi
 
 This is the dependent join on a set of distinct values of Neumann and Kemper (2015). Predicates that can fail are
 handled as in ``outer_join``.
+
+Volatile expressions, writes and rows under a small LIMIT share nothing. Full unnesting would group by all outer
+columns, where the number of the outer row already suffices.
 """
 
 from __future__ import annotations

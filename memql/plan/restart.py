@@ -1,4 +1,15 @@
-"""Whether a statement may run again. The binder derives this, and ``memql.attempts`` acts on it."""
+"""Whether a statement may run again. The binder derives this, and ``memql.attempts`` acts on it.
+
+Each occasion for another run needs at least this level:
+
+    AFTER_CONFLICT   a waiting writer has taken the lock, and committed
+    WHEN_USEFUL      it wrote an element whose writers take turns; a long read moves to another process
+    ANY_TIME         its draft or its compiled function gave up; it overran its budget on a server's event loop
+
+A statement with an external function, such as ``ai.embedding``, has the level ``AFTER_CONFLICT``. It gives up the
+writer lock before it waits. An explicit transaction that fails validation is the client's to repeat.
+``tests/golden/concurrency/`` shows each case as a script.
+"""
 
 from enum import IntEnum
 

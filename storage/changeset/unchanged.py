@@ -2,6 +2,10 @@
 
 They come after a changeset's other properties, or labels, and the first of them is written twice. No other changeset
 writes one property or label of one element twice. A reader that does not know the mark gets the same graph.
+
+Such a write still counts for validation, or a concurrent transaction could overwrite it with no valid serial order. So
+it stays in the log, from which other members learn of it. The commit marks it, because the change feed could find the
+old value only by rebuilding a past state. Commits of 0.9.0 and earlier have no marks, so the feed shows those writes.
 """
 
 from __future__ import annotations

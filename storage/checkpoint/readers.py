@@ -4,6 +4,10 @@
 then looks for a removal, and a removal announces itself and then looks for readers. At least one sees the other.
 
 Only the beginning needs this. Any later checkpoint may go at any time, since an earlier one gives the same states.
+
+The readers are the replay of a past state, an erasure and a purge. Expiry still hides the beginning on time, and
+removes its files at the next sweep. A feed of changes keeps nothing, since its reader may pause for any time; it ends
+with ``HistoryUnavailable``.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@ A checkpoint is complete without them, so damage to one is never an error:
   that nothing reads are left to the next checkpoint, so that no search waits for them.
 - Whatever finds the damage calls ``report_damage``. That logs one line, and makes the open database write a checkpoint.
 - Checkpoints and their copies leave a damaged file out (``without_lost``). An older manifest may go on naming it.
+
+Backups, object stores and cluster members copy them with their checkpoint, and they are encrypted like all others. The
+files of a full-text or vector index refer to each other, so they are left out together. A past state builds its own
+index, and ``check`` only mentions the file.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Reads at any retained log position, and the feed of committed changes."""
+"""Reads at any retained log position, and the feed of committed changes.
+
+Past states are cached by LRU: they are expensive and requested in bursts, and TinyLFU would reject each one at first.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 Times in the log never decrease, so such commits all get the time of the commit before them. What the clock showed is
 kept in the store's notes, which reach every member, checkpoint and backup. The log cannot tell which of the two clocks
 was wrong, so a lookup by time that depends on it is refused, and names the answer for each case.
+
+A reading is recorded at most once a second. Commits of 0.6.0 and earlier have none, and a restore cannot read those of
+an encrypted database. Such a time is refused only while the next commit's time is still in the future.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 The writer calls ``add`` for a batch of new elements and ``replace_all`` for a batch of changed or deleted ones, and
 ``replace`` for a single one. A lookup returns candidates for a log position, which may include newer entries. Entries
 removed by later commits are kept until ``prune`` reports that no snapshot can see them.
+
+The log holds only an index's definition, so followers build the contents themselves.
 """
 
 from __future__ import annotations

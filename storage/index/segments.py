@@ -3,6 +3,8 @@
 A segment is built from the columns for some elements. An element that changes later only stops being a *member* of its
 segment. Elements that are in no segment are indexed from the columns on first use, whether they are too few for a
 segment, come from the log's tail, or were in a damaged file.
+
+A purge keeps only the segments without an outdated element.
 """
 
 from __future__ import annotations

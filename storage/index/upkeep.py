@@ -2,6 +2,10 @@
 
 The writer calls these functions between its own steps. Each visits only the indexes that the change can affect. An
 index is updated once for all properties and labels of a changeset: by a batch, unless only a few elements change.
+
+Before a commit takes the writer lock, it forecasts the new entries and analyses their texts. If a concurrent commit
+makes the forecast wrong, they are analysed again under the lock. A range index keeps a removed batch for older readers,
+and the first of them sorts it. That batch counts towards the budget for undo.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Recovery on open: load the newest intact checkpoint and replay the log after it."""
+"""Recovery on open: load the newest intact checkpoint and replay the log after it.
+
+Later records and the superblocks show which bytes were durable. A torn tail beyond them is discarded, and damage within
+them is an error.
+
+Columns, dictionaries and the metadata of files are decoded and verified on first use. The planner samples mapped
+endpoints of relationships without verifying them, since a bad estimate cannot change a result. Mappings keep no file
+descriptor, because a checkpoint can have more files than a process may open.
+
+Recovery builds no large index. An interrupted vector or full-text build restarts in the background, and only searches
+of that index wait for it. Other kinds are built on first use, or by the next checkpoint.
+"""
 
 from __future__ import annotations
 

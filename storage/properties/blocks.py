@@ -3,6 +3,8 @@
 A large update has this form in its transaction, in its changeset and in its undo record, so it makes no Python object
 for each value. Blocks may overlap. A reader combines them into a few *layers*, each more than twice as long as the
 next, so that each value is copied a logarithmic number of times.
+
+An update is large from 256 values. Smaller ones, and those of vectors, use dictionaries.
 """
 
 from __future__ import annotations

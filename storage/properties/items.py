@@ -7,6 +7,18 @@ out.
 The array has the narrowest type for its items, so that opening verifies and a scan reads few bytes.
 
 Readers take no locks. The writer publishes items before their span, and a reader takes the array after the spans.
+
+Whole lists have no codes, since they often do not repeat. These stay Python objects:
+
+- A list of 32 items or more that a single write has changed, because it is likely to change again. Up to 16 wait in the
+  column's side table until the next checkpoint or pass of the reclaimer.
+- A list of more than 1,024 items, or of other items. Readers share it from the side table instead of decoding it.
+- The whole column, once over 1 % or over 256 of its values are such lists, since each turns its batch into objects.
+- The whole column, once its lists average over 64 items or its strings over 200 characters. Long values are freed and
+  erased file by file, whereas typed ones need a rebuild of the column.
+
+A column of an earlier release becomes typed when it is rebuilt, or at the checkpoint after most of its values were
+written. A cluster logs and checkpoints the earlier form until it is finalized.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ the block is dropped. Each block is one checkpoint file, and is read from the ma
 
 Readers take no locks. The writer publishes a block and its rows before any reference to them, and drops a block after
 the last reference. References are therefore valid for a table of blocks that did not change while they were read.
+
+Rows never change, so a batch holds references instead of numbers, and a reader cannot see half an update.
 """
 
 from __future__ import annotations

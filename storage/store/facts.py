@@ -3,6 +3,13 @@
 The planner may omit a null check, a label check or a relationship uniqueness check if a fact proves that it always
 passes. Such a plan runs only on views where the fact holds. Each snapshot caches its results. Results that need a scan
 of all relationships are cached on the immutable adjacency base or on the store, so later snapshots reuse them.
+
+The types of a property are facts too, which storage knows without reading it. A column of lists, long texts or vectors
+from a checkpoint of 0.7.0 has none until it is rebuilt. Restricted callers have no facts, which would depend on hidden
+elements.
+
+A serializable transaction checks its facts again at commit, because they stand in for reads that its plans left out.
+Types are the exception: they only permit another order of work, and each value is recorded when it is read.
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""The neighbour sets of hubs that all snapshots of a store share, within the memory limit."""
+"""The neighbour sets of hubs that all snapshots of a store share, within the memory limit.
+
+A set is a roaring bitmap, with a count for each neighbour that has parallel relationships. Statements report the work
+that a missing set caused them, and it is built once the sum reaches its cost. The sets take at most half of the free
+memory and ``HUB_CACHE_BYTES``.
+
+A transaction gets its snapshot's set with its own writes applied, and validation treats the read as an expansion. A
+restricted caller gets the shared set minus the hidden nodes, and its estimates use only what it sees. A past state, and
+the store after a purge, has a cache of its own.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """The request table: the log positions of the latest requests, so that a retried write commits only once.
 
 Like the graph, it derives from the log and is stored in checkpoints.
+
+A retry names, in ``terms.after``, a position from before its first attempt. If the table no longer reaches back that
+far, the answer is ``OutcomeUnknown``. No clock is involved.
 """
 
 from __future__ import annotations

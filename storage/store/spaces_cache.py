@@ -1,4 +1,7 @@
-"""The one cache for all that is kept for sets of spaces, so that the number of callers does not decide its size."""
+"""The one cache for all that is kept for sets of spaces, so that the number of callers does not decide its size.
+
+Sizes are estimates, and a single entry that exceeds the bound is kept.
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,8 @@ Checkpoints before format 6 lack them. A *backfill* then reads them from the tex
 index builder takes these steps, and so does a search that needs the words sooner or in a store without a builder.
 
 Large streams are read, and so verified, long after the terms. If they are damaged, a backfill replaces them too.
+
+Verifying those streams at once would slow the first search by an eighth.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The transaction of an auto-commit statement, which loses the writer lock if it keeps other writers waiting."""
+"""The transaction of an auto-commit statement, which loses the writer lock if it keeps other writers waiting.
+
+A writer that has waited 60 ms takes the lock, and the statement restarts and records its reads. During every fourth
+attempt, other writers wait 5 s instead, so that it does not starve.
+"""
 
 from __future__ import annotations
 

@@ -15,4 +15,11 @@ kernels         products of codes, by NumKong or NumPy
 similarity      which values are indexed, and their exact scores
 
 ``core.numeric.hnsw`` builds the graphs.
+
+The graphs of different segments are built at the same time if cores and memory are free. One graph is always built by
+one thread: with two, its recall falls below 0.6 without any error. Neither usearch nor hnswlib releases the interpreter
+lock to save or load, which limits the size of a segment. Replicas and past states build codes but no graphs.
+
+Without a library, checkpoints keep the files of unchanged graphs and mark the index as due, so that an installation
+with one builds the missing graphs.
 """

@@ -13,4 +13,8 @@ A repeated relationship has three operators, by what the query reads. The first 
   ``long_walks``. It also matches path modes and repeated chains.
 - They share ``hops``, ``bidirectional``, ``components`` and ``gathering``. Their searches advance in
   ``groups``, and keep their state in ``runtime.sparse_array``. Deep searches go on in the loops of ``deep``.
+
+Repeated tests of existence switch to one backward search, which costs at most twice the better strategy. Weighted paths
+are procedures, because patterns have no syntax for their options. Adjacency matrices and bitsets of neighbours are not
+used: they help among a thousand nodes, and no longer fit among ten thousand.
 """

@@ -6,6 +6,13 @@ A stride at most doubles the depth, which bounds the work that is wasted if the 
 
 There are two loops: ``levels`` visits each node once, and ``descend`` lists paths. Both give way to the batched search
 at a hub, and at a hop whose condition fails, so that an error is raised only if the search really needs that hop.
+
+Very long paths stay in the loop however many they are, and share their beginnings. Conditions on hops are evaluated on
+nodes that are read ahead, so a transaction may depend on nodes beyond the point where the search stops. The switch is
+``kernel deep paths``.
+
+Time is still quadratic if a statement needs the path to each node of a chain, as when it sorts the paths, or when
+another relationship of the same MATCH must differ from theirs.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Each operator declares this as ``Operator.reads``, and ``writes.footprints`` turns it into marks. Properties are not
 listed: a row that has an element is taken to read every key that any expression of the subquery names.
+
+By default, all elements that an operator adds to a row are marked. A join's table may outlive an attempt, so the marks
+of the scan that filled it never count for those of its rows.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The operator that gives a Top, ``min`` or ``max`` only the rows from the start of an index."""
+"""The operator that gives a Top, ``min`` or ``max`` only the rows from the start of an index.
+
+The planner assumes that matches are spread evenly over the index. They may all lie at its far end, so the scan switches
+to the ordinary plan once it has used up that plan's estimated cost. That budget charges each subquery in full. The
+choice ignores ranges on the sort key and limits in parameters, because one cached plan serves many pages.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,10 @@ A node's value is the product, over its tree edges, of the sums over its neighbo
 acyclic join (FAQ/InsideOut: Abo Khamis, Ngo and Rudra 2016). Each tree edge reads its relationships in the cheapest of
 three ways: listed from the child nodes (a semijoin, as in Yannakakis 1981), listed from the parent nodes, or summed
 directly in the CSR.
+
+The operator falls back to a row plan for mixed types, overflow, several outer rows, or a graph that violates its
+assumptions, so results and errors are unchanged. Each message has a cell for every node of the graph, so the planner
+prefers rows for a selective pattern in a large one.
 """
 
 from __future__ import annotations

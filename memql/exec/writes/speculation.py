@@ -3,6 +3,11 @@
 There are two kinds of attempt. ``logged_updates`` is the quicker one, for plans whose only conflicts are those of their
 SET items. ``waves`` is the last resort for any other. An invalid attempt, or one with an error, is rolled back. The
 rows that neither can run together run alone.
+
+Most loads have conflicts: an edge list sets the names of both endpoints, and one row's target is another's source.
+Waves come last, because a hot key makes a wave of each of its rows, whereas logged updates take one batch. A first
+attempt has 32 rows, and each rollback is a debt that single rows must pay off before the next. So a subquery in which
+every row depends on the one before loses little. The ids of new elements may differ from those of single rows.
 """
 
 from __future__ import annotations

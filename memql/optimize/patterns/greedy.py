@@ -2,6 +2,9 @@
 
 The next step is always the one with the smallest fan-out. Candidates wait in a priority queue, so planning takes a few
 microseconds per pattern element.
+
+It takes the square root of each chance that a cycle closes. Otherwise a pattern with several cycles would expect no
+rows, and every later step would seem free.
 """
 
 from __future__ import annotations

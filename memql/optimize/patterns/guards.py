@@ -4,6 +4,10 @@ The rule: an expression that may fail is evaluated strictly only after its patte
 have passed. Join ordering knows nothing of it, and places each filter and lookup where it is cheapest. This pass makes
 those lenient that come too early, so that they keep the rows on which they fail, and repeats them where they may raise.
 A repetition costs nothing unless a row has failed. ``guard_check`` states the rule independently, for tests.
+
+A lenient lookup gives a failing row all elements of its label. EXPLAIN marks the two evaluations with ``(or fails)``
+and ``(if it has failed)``. A condition that moves out of its clause, as before a path search, is wrapped in ``Lenient``
+and repeated later.
 """
 
 from __future__ import annotations

@@ -8,6 +8,15 @@ includes every single hop within it, so cycles are closed as early as possible. 
 their variables are bound. The sides of a join are disjoint, except that both may start from one anchor.
 
 Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX``, and those of drafts, are planned by ``greedy``.
+
+Enumerating sets of relationships would multiply the states, and rarely find a better plan. EXISTS and a LIMIT of at
+most 10,000 avoid hash joins on nodes, which build one side before producing a row.
+
+To keep planning proportional to a statement's length, estimates use only the 12 most selective conditions on the same
+variables and a sample of a long IN list, and only the 6 cheapest index lookups are costed.
+
+Equalities on the leading keys of an index, with at most one IN, are looked up for a whole batch. A range or a prefix on
+the next key needs a search for each row. So where the equalities leave few elements, a filter does the rest.
 """
 
 from __future__ import annotations
