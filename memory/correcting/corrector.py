@@ -2,6 +2,9 @@
 
 Text is matched when it is read, so it does not matter when or where it arrived. ``search.marking`` shows the result.
 Only for the former texts that an export has left out, the matches are read from ``model.errata``.
+
+A line that quotes the changed memory also follows a loose match, which is never said to repeat the claim. For a removed
+memory, that match must be more than a name, a mention or a link, except in the turn that stored it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Answer a dated question with the memories of its date, if none of them has its words.
 
 No list can tell all words that name no topic, such as "finish" or "standup". The store tells it by not matching them.
+
+Such an answer, as to "Write my standup for yesterday", has a ``fit`` of 0.25.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Title the parts of an imported chat by their content. As stored, each has the title of the whole chat."""
+"""Title the parts of an imported chat by their content. As stored, each has the title of the whole chat.
+
+A title is a sentence from the part's first 30 messages, whose words recur there and are rare in the other memories.
+"""
 
 from __future__ import annotations
 

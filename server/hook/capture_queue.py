@@ -1,6 +1,14 @@
 """Capture a turn in the holder, which spares the start of a process that would only send its statements here.
 
 ``queue_capture`` decides while the hook waits. If it declines, the hook starts that process.
+
+The holder does not capture in these cases:
+
+- Nothing of the session is stored yet, the session ends, or more than 4 MB of its transcript are to be read.
+- The assistant has no transcript, an earlier capture has failed, or the hook was given a relative path.
+- The hook uses a server, or the store is a member of a cluster.
+- The holder is ending, or cannot read the transcript or the session's folder.
+- It differs from the hook in its release, user, container, home folder, ``XDG_CONFIG_HOME`` or temporary folder.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Find the repository that a deleted folder was part of, most often as a worktree.
 
 A similar name is not enough: ``shop-fix`` may have been a worktree of ``shop``, or another customer's repository.
+
+A folder belongs to a repository if git still lists it as a worktree, if it was inside the repository, or if its session
+recorded the remote. A similar name counts if the repository also has, or has merged, the session's feature branch.
 """
 
 from __future__ import annotations

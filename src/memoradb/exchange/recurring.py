@@ -4,6 +4,8 @@ A person repeats words too, so the text alone does not tell. A run changes no fi
 else in its sessions, or a long prompt gets the very reply that it got before. A prompt that means other days than an
 earlier one, such as "I ran 5 km today", is no run of it. Neither is one whose opposite was typed since, as with a ban
 that is lifted and then put back.
+
+A long prompt has at least 40 characters, and must not answer a question. Another person's prompt is never a run.
 """
 
 from __future__ import annotations
