@@ -98,7 +98,7 @@ class Documented(NamedTuple):
 
 STORED_IN_BRIEFING = Documented(
     {"briefs heron without egret"},
-    "docs/memory/hooks.md",
+    "docs/reference/guarantees/scope.md",
     "The briefing has no later words: they come with the first prompt that matches the memory.",
 )
 """A session on another subject knows only the stored value. One that asks for it must still get the change."""
