@@ -76,7 +76,7 @@ def test_routes_refuse_bad_requests(member):
 
 
 def test_the_manual_defines_the_metrics_of_a_member(member):
-    manual = (Path(__file__).parents[3] / "docs/operating/cluster.md").read_text("utf-8")
+    manual = (Path(__file__).parents[3] / "docs/operating/cluster-operations.md").read_text("utf-8")
     metrics = member.request("GET", "/api/v1/metrics", None, FULL).json()
     assert {name for name in metrics if name.startswith("cluster_")} == set(re.findall(r"`(cluster_\w+)`", manual))
 

@@ -53,7 +53,7 @@ def test_each_rule_fires_for_its_cause_alone(tmp_path):
 def test_the_rules_name_real_metrics_and_the_manual_names_the_rules():
     rules, manual = RULES.read_text(), MANUAL.read_text()
     assert re.findall(r"alert: MemoraDB(\w+)", rules) == [name for name in CAUSES if f"`{name}`" in manual]
-    elsewhere = "".join((ROOT / f"docs/operating/{page}.md").read_text() for page in ("backup", "cluster"))
+    elsewhere = "".join((ROOT / f"docs/operating/{page}.md").read_text() for page in ("backup", "cluster-operations"))
     assert [name for name in re.findall(r"memoradb_(\w+)", rules) if name not in HELP and name not in elsewhere] == []
     assert {kind_of(name) for name in re.findall(r"(?:increase|rate)\(memoradb_(\w+)", rules)} == {"counter"}
 
