@@ -1,4 +1,8 @@
-"""Recognise edge lists, which are relationships without a table of nodes."""
+"""Recognise edge lists, which are relationships without a table of nodes.
+
+The rows stay nodes if the table has its own id column, if the two columns hold dates or times, or if they share no
+value. The edge lists of one import share their nodes, whose ids are stored as integers if all are whole numbers.
+"""
 
 from __future__ import annotations
 

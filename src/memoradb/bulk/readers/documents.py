@@ -1,4 +1,8 @@
-"""Read a folder of documents as two tables: ``documents`` and ``passages``."""
+"""Read a folder of documents as two tables: ``documents`` and ``passages``.
+
+A list, table or code block is one passage together with the paragraph that introduces it. A table that is cut repeats
+its header. A text that a document repeats is hashed with its heading, so that the ids differ.
+"""
 
 from __future__ import annotations
 

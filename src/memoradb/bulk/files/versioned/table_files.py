@@ -112,7 +112,7 @@ def _members(kind: Any) -> Iterator[Any]:
 
 
 def unsupported(root: str, feature: str) -> ArgumentError:
-    """Return the error for a table with a feature that docs/database/import.md lists as refused."""
+    """Return the error for a table with a feature that docs/database/import-formats.md lists as refused."""
     hint = "Write its current rows to a new table or to plain Parquet, with the tool that made it."
     return ArgumentError(f"The table {root} has {feature}, which MemoraDB does not read.", hint=hint)
 

@@ -4,6 +4,9 @@ A table's ``SELECT`` also gives the rows of its partitions and of the tables tha
 once: with its own table if that is imported, and otherwise with its parent.
 
 A foreign key with a ``PERIOD`` may name several rows, so the pairs of its join are offered as a table of their own.
+
+A row of a table that inherits gets its parent's label too, and only that if it is in another schema. If such rows
+repeat the keys of their parent ``sale``, they come from ``sale children``, without a key.
 """
 
 from __future__ import annotations

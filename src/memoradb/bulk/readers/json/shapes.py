@@ -1,4 +1,8 @@
-"""Recognise JSON that is a whole table, a set of tables or a graph: the orients of pandas, D3's nodes and links."""
+"""Recognise JSON that is a whole table, a set of tables or a graph: the orients of pandas, D3's nodes and links.
+
+GeoJSON's features are a table, and so is an array that an API has wrapped in a member such as ``data``. So is any
+object's only array, unless the object has an ``id``, ``name`` or ``title`` of its own.
+"""
 
 from __future__ import annotations
 
