@@ -1,4 +1,8 @@
-"""Refuse the fields of a request that the server does not know. To ignore one could turn a read into a write."""
+"""Refuse the fields of a request that the server does not know. To ignore one could turn a read into a write.
+
+A route declares its body in ``takes``, and its URL's parameters in ``counts`` and ``texts``; by default it has none.
+The wire protocol's decoder finds an unknown field by itself, and only then is the message read again to name it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The secrets by which the servers of one installation know each other. Access to the store is access to them."""
+"""The secrets by which the servers of one installation know each other. Access to the store is access to them.
+
+The first server creates them, encrypted if the store is. They are the key for gossip, and a certificate authority from
+which each server issues its own certificate for forwarding.
+"""
 
 from __future__ import annotations
 

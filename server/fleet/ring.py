@@ -2,6 +2,8 @@
 
 Servers of different releases must agree, so neither the hash nor ``POINTS`` may ever change. The ring balances the
 number of databases, not their sizes.
+
+Points are hashed from a server's advertised address, so one that restarts at its address gets its share back.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""A connection to another server. The requests of all clients share it, and are answered in any order."""
+"""A connection to another server. The requests of all clients share it, and are answered in any order.
+
+Each request carries its database and its whole ``Caller``, so the other server enforces the same rights and records the
+same principal. A large result travels in parts. The other server ends each with ``Progress``, and sends the next when
+it gets one back, so a paused client never fills the shared socket.
+"""
 
 from __future__ import annotations
 

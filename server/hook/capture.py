@@ -1,4 +1,8 @@
-"""Store what an event adds to its session. A turn is stored only once it has ended, since it may still forget."""
+"""Store what an event adds to its session. A turn is stored only once it has ended, since it may still forget.
+
+It leaves out narration and what is off the record, masks secrets, and counts damaged lines. A detached process sends
+its turns with a request id, and sends them again if the holder exits.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,10 @@ The holder does not capture in these cases:
 - The hook uses a server, or the store is a member of a cluster.
 - The holder is ending, or cannot read the transcript or the session's folder.
 - It differs from the hook in its release, user, container, home folder, ``XDG_CONFIG_HOME`` or temporary folder.
+
+The capture is a background task of the scheduler, so it stands back for reminders. The event is noted beside the store
+before the hook returns. Closing does not wait for the job: the next hook finds the notes of a holder that has ended,
+and treats them like turns that have broken off.
 """
 
 from __future__ import annotations

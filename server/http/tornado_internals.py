@@ -1,4 +1,7 @@
-"""All that relies on Tornado's private attributes or on its read loop. Each assumption has a test of its own."""
+"""All that relies on Tornado's private attributes or on its read loop. Each assumption has a test of its own.
+
+Steering that loop saves three system calls a request.
+"""
 
 from collections.abc import Callable
 from contextlib import suppress

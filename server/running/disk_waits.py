@@ -2,6 +2,8 @@
 
 The loop applies a small commit itself, and hands its position to one thread. The commits that arrive during a sync
 share the next one, and one wake-up of the loop. If the disk hangs, the loop answers each write at its time limit.
+
+Later requests of the same connection wait behind the write.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 A protocol decodes bytes in ``_receive``, passes each request to ``_enqueue``, and then calls ``_proceed``. The requests
 come back to its ``_serve`` one at a time, inside the socket's callback until one of them has to wait.
+
+The time limit for signing in does not apply to a local process that has shown the holder's secret.
 """
 
 from __future__ import annotations

@@ -1,4 +1,12 @@
-"""Decides what a backup lacks of a data directory, and whether the directory may write to it."""
+"""Decides what a backup lacks of a data directory, and whether the directory may write to it.
+
+The first backup sends all retained history, and a member's ``past/`` follows once it is complete. Later ones also send
+a checkpoint when ``keep`` needs one to drop older segments. A member always records the latest storage format.
+
+A directory continues a stretch if its log has the stretch's last record, whose checksum chains all earlier ones. A new
+stretch begins if the log was removed before it was sent, by retention or because a member adopted a checkpoint. Members
+that share a target each have a stretch of their own.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Turns a backup into a data directory, as of any moment that it holds."""
+"""Turns a backup into a data directory, as of any moment that it holds.
+
+It fetches one stretch, cuts the last segment and the query log at that moment, and writes the identity of a single
+database. It replays nothing.
+"""
 
 from __future__ import annotations
 

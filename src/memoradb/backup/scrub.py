@@ -2,6 +2,9 @@
 
 Sizes find truncation, but only reading finds a flipped bit, so a run always reads the latest checkpoint and the log
 after it. Older history can be far larger, and gets a time limit unless the run has found damage.
+
+A lost copy of a manifest or key slot is written again from the other. If both copies of a manifest are lost, a running
+continuous backup writes its catalog again. Otherwise ``repair`` continues from the last intact catalog, or from none.
 """
 
 from __future__ import annotations

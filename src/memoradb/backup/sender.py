@@ -1,4 +1,7 @@
-"""Brings a backup up to date with a data directory, from any process."""
+"""Brings a backup up to date with a data directory, from any process.
+
+The directory records the target before anything is sent, so that an erasure waits for it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads a data directory for one round of a backup, while its database keeps writing."""
+"""Reads a data directory for one round of a backup, while its database keeps writing.
+
+The open segment is synced first, so a crash cannot take back what was copied. On a cluster's member, reading stops at
+the committed position. A hold protects files until they are mapped, but a read-only or full directory is copied without
+one. Every state of a purge is a valid directory, so a backup can run during one.
+"""
 
 from __future__ import annotations
 

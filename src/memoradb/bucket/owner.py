@@ -2,6 +2,12 @@
 
 The first failure ends the ownership for good, whether a rival, the store or the local disk caused it. The copy may
 then have entries that the store lacks, or the reverse. It is discarded, and the next claim finds out which.
+
+At that failure, waiting writers get ``OutcomeUnknown`` and later ones ``ProposalDropped``. The table of request ids is
+part of the database, so a retry is safe on any server.
+
+Pieces that do not fit into the manifest are sent before it. A write that changes nothing is committed like any other.
+Concurrent requests that must confirm the ownership share one listing, and reads at the default level need none.
 """
 
 from __future__ import annotations

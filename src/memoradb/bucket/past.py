@@ -1,4 +1,8 @@
-"""The files of a database that only its history needs. They stay in the store until something reads them."""
+"""The files of a database that only its history needs. They stay in the store until something reads them.
+
+If the store is away, reading them raises ``TargetUnavailable``. A limited history is not applied to the store while the
+copy relies on files that it has not fetched.
+"""
 
 from __future__ import annotations
 

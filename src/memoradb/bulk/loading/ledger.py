@@ -2,6 +2,9 @@
 
 It is JSON in one of the graph's notes, and is committed together with each change, so the two agree after any crash.
 Each commit checks that nobody else has replaced it, which keeps two imports of one source apart.
+
+It has runs of ids and names of properties, and a client reaches it through the procedures ``bulk.*``. A data frame that
+makes an update is named by its label, or by its type and the labels of its endpoints.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Apply a mapping to the batches of its table, which gives parts of nodes or of relationships."""
+"""Apply a mapping to the batches of its table, which gives parts of nodes or of relationships.
+
+Neighbouring entries of a plan share the parsing of a table.
+"""
 
 from __future__ import annotations
 

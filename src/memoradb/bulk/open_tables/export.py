@@ -3,6 +3,9 @@
 A first pass finds each table's columns, cuts it into files by ranges of ids, and hashes their rows. A second pass reads
 the rows of those files again whose hash the last manifest lacks. So all files of a table have the same columns, and
 memory holds one file at a time.
+
+An export takes four steps, and the next one completes or removes what an interrupted one left. It writes the data
+files, commits by creating the manifest, updates Iceberg's metadata, and deletes all other files and earlier manifests.
 """
 
 from __future__ import annotations

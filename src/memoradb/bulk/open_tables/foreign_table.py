@@ -1,4 +1,9 @@
-"""The foreign files of one label or type: their columns, and the check of their values."""
+"""The foreign files of one label or type: their columns, and the check of their values.
+
+The manifest keeps the result of each file's check. Of an unchanged file, the next description reads only the footer and
+any keys of nodes. It checks unchanged relationships again only if a file of nodes was changed or removed, or if the
+last run skipped some for a missing node. Where endpoints are null or may dangle, the table's scan filters its rows.
+"""
 
 from __future__ import annotations
 

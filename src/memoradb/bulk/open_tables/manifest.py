@@ -1,4 +1,7 @@
-"""The numbered manifests of a directory of tables. A reader uses only the files that the newest one lists."""
+"""The numbered manifests of a directory of tables. A reader uses only the files that the newest one lists.
+
+A query compares only the tables that it reads with their listings.
+"""
 
 from __future__ import annotations
 

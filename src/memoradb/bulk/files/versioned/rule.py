@@ -1,4 +1,9 @@
-"""The rule for imports and open tables: a file below a versioned table counts only if the table's metadata lists it."""
+"""The rule for imports and open tables: a file below a versioned table counts only if the table's metadata lists it.
+
+It looks for metadata in the folders above each file, and replaces a table's files by those that ``deltalake`` or
+PyIceberg lists. A pattern or a partition's folder gives the current files that it covers, and a missing file is an
+error.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The changes that make a graph equal to its source, as columns, and how they are committed."""
+"""The changes that make a graph equal to its source, as columns, and how they are committed.
+
+If one transaction cannot hold them, deletions come first, then changes, then new nodes, then new relationships.
+"""
 
 from __future__ import annotations
 
