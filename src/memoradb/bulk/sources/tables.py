@@ -44,6 +44,7 @@ def source_by_options(reader: Reader, opened: Opened, links: Links) -> TableSour
         source.linking.append(planning.plan.identity())
     source.key_hints = planning.key_hints
     source.has_guessed = bool(links.undecided)
+    source.has_given_plan = False
     for hint in planning.key_hints:
         reader.note(hint)
     source.infer_types()
@@ -105,6 +106,8 @@ class TableSource:
         """What the options on links, or the plan, add to the identity of the import."""
         self.key_hints: list[str] = []
         """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
+        self.has_given_plan = True
+        """Whether a plan file or a database states the links. Otherwise each run finds them in options and values."""
         self.has_guessed = False
         """Whether some table was given neither as nodes nor as relationships."""
         self.files = reader.files_behind([file for group, _ in opened for file in group.files])

@@ -86,12 +86,15 @@ class Update(Sink):
 
     # --- after the last row
 
-    def finish(self) -> None:
-        """Find what the source no longer has, and ask the guards."""
+    def finish(self, may_drop_types: bool = True) -> None:
+        """Find what the source no longer has, and ask the guards.
+
+        Without ``may_drop_types``, a type of relationship that the source no longer gives counts as an accident.
+        """
         self._nodes.release()
         read_nodes = self.difference.kept(Element.NODE)
         self._find_missing_nodes()
-        self._find_missing_relationships(read_nodes)
+        self._find_missing_relationships(read_nodes, may_drop_types)
         deleted = self.difference.deleted
         if not (len(read_nodes) or self._options.delete_many) and (objection := self._other_source()):
             self.objections.insert(0, objection)
@@ -140,7 +143,8 @@ class Update(Sink):
         for label, count in lost.items():
             self._guard(count, existing[label], f"nodes `{label}`" if label else "nodes without a label")
 
-    def _find_missing_relationships(self, read_nodes: IntArray) -> None:
+    def _find_missing_relationships(self, read_nodes: IntArray, may_drop_types: bool) -> None:
+        given = set(self._types)
         for group in self.own.of(Element.RELATIONSHIP):
             self._of_type(group.kind.names[0])
         nodes, gone = self.difference.deleted[Element.NODE], [NO_IDS]
@@ -150,7 +154,10 @@ class Update(Sink):
             gone.append(ids)
             # One that goes with its node was judged with that, and one that is replaced is no loss.
             lost = int((~(is_in(starts, nodes) | is_in(ends, nodes))).sum()) - comparison.added
-            self._guard(lost, count, f"relationships `{type}`")
+            if may_drop_types or type in given:
+                self._guard(lost, count, f"relationships `{type}`")
+            elif lost > 0 and not self._options.delete_many:
+                self.objections.append(_dropped_type(type, count))
         self.difference.deleted[Element.RELATIONSHIP] = joined_ids(gone)
         self._types = {}
 
@@ -231,4 +238,13 @@ def _too_many(what: str) -> ConfigurationError:
         f"{what}.",
         hint=f"If the source is complete, add {Use('delete_many', True)}. "
         f"If it holds only changes, add {Use('keep_missing', True)}.",
+    )
+
+
+def _dropped_type(type: str, count: int) -> ConfigurationError:
+    return ConfigurationError(
+        f"This run makes no links `{type}`, so the update would delete the source's {counted(count, 'relationship')} "
+        "of that type.",
+        hint=f"Give the options of the first import. A link that {Use('guess_links', True)} no longer finds in the "
+        f"values needs {Use('foreign_keys')} or a plan. To delete the links, add {Use('delete_many', True)}.",
     )
