@@ -404,7 +404,14 @@ def counted(result: Result) -> str:
 
 def changes(summary: Summary) -> list[str]:
     """Describe a statement's non-zero update counters."""
-    return [f"{count:,} {name.replace('_', ' ')}" for name, count in asdict(summary.counters).items() if count]
+    return [_counter(name, count) for name, count in asdict(summary.counters).items() if count]
+
+
+def _counter(name: str, count: int) -> str:
+    things, _, done = name.partition("_")
+    if count == 1:
+        things = {"properties": "property", "indexes": "index"}.get(things, things.removesuffix("s"))
+    return f"{count:,} {things} {done}"
 
 
 def _rows(count: int) -> str:

@@ -71,7 +71,7 @@ def test_a_session_in_a_terminal(tmp_path):
             send("y\n", "memql>")
             send("CREATE (n:Person)\rRETURN n; // done\r", "1mCREATE", "(:Person)", "memql>")
             send("\x1b[A", "RETURN")
-            send("\r", "1 nodes created", "memql>")
+            send("\r", "1 node created", "memql>")
             send("MATCH (n:Pe\t", "rson")
             send(") UNWIND range(1, 50) AS i RETURN i;\r", "100 paged", "memql>")
             send("quit\r")

@@ -65,7 +65,7 @@ def test_a_command_that_is_told_to_end_closes_its_store(tmp_path: Path, number: 
         assert process.stdin is not None and process.stdout is not None
         process.stdin.write("CREATE (:Kept);\n")
         process.stdin.flush()
-        assert "1 nodes created" in process.stdout.readline()
+        assert "1 node created" in process.stdout.readline()
         process.send_signal(number)
         assert process.wait(20) == 128 + number
     assert list((tmp_path / "data" / "metadata").iterdir())  # a checkpoint, which only closing writes

@@ -47,10 +47,10 @@ def test_query_prints_csv(data: Path) -> None:
 
 def test_query_prints_what_a_write_changed(data: Path) -> None:
     found = memoradb("query", "--data", data, "CREATE (:Person {name: 'Cy'})")
-    assert "1 nodes created, 1 properties set, 1 labels added" in found.stdout
+    assert "1 node created, 1 property set, 1 label added" in found.stdout
     found = memoradb("query", "--data", data, "--format", "csv", "CREATE (n:Person) RETURN 1 AS one")
     assert found.stdout == "one\n1\n"
-    assert "1 nodes created" in found.stderr
+    assert "1 node created" in found.stderr
 
 
 def test_query_writes_a_plan_as_json(data: Path, tmp_path: Path) -> None:

@@ -22,7 +22,7 @@ def shell(data: Path, script: str, *options: str, status: int = 0) -> tuple[str,
 
 def test_statements_may_take_several_lines_and_several_stand_on_one(tmp_path: Path) -> None:
     out, _ = shell(tmp_path / "d", "CREATE (:A {x: 1});\nMATCH (n:A)\n  RETURN n.x\n  AS found; RETURN 'b;c' AS text;")
-    assert "1 nodes created" in out
+    assert "1 node created" in out
     assert "found" in out
     assert "b;c" in out
 

@@ -12,19 +12,11 @@ from typing import Any
 
 from memoradb.core.scalars.coercion import format_float
 from memoradb.core.values import Node, Path, Relationship
-from memoradb.result import Result
+from memoradb.result import Result, changes
 
 JSON_WIDTH = 100
 _MEASURED = re.compile(r"( +[\d.]+ [kMG]?B)? +\d+\.\d{3} +\d+\.\d{3}$|(?<=^Held in memory at most: ).*")
 """Matches PROFILE's memory and time measurements, which vary between runs."""
-_ONE = {
-    "nodes": "node",
-    "relationships": "relationship",
-    "properties": "property",
-    "labels": "label",
-    "indexes": "index",
-    "constraints": "constraint",
-}
 
 
 def _without_measures(line: str) -> str:
@@ -80,19 +72,9 @@ def result_text(result: Result) -> str:
         parts.append("\n".join(map(_without_measures, lines)))
     if result.columns:
         parts.append(table_text(result.columns, [tuple(map(value_text, row)) for row in result]))
-    counters = result.summary.counters
-    changed = [_counted(n, v) for n in type(counters).__struct_fields__ if (v := getattr(counters, n))]
-    if changed:
+    if changed := changes(result.summary):
         parts.append(", ".join(changed))
     return "\n\n".join(parts)
-
-
-def _counted(name: str, count: int) -> str:
-    """``1 node created``, ``2 properties set``."""
-    thing, _, done = name.rpartition("_")
-    if count == 1:
-        thing = _ONE[thing]
-    return f"{count} {thing} {done}"
 
 
 def json_text(value: Any, indent: int = 0) -> str:
