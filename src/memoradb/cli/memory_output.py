@@ -88,15 +88,21 @@ def say_undo(transaction: int) -> None:
 
 
 def same_store() -> str:
-    """Return the option that named this command's store. A suggested command without it would change another store."""
-    given = click.get_current_context().params
-    for name in ("data", "url"):
-        if value := given.get(name):
-            from memoradb.clients.setup.launch import shell_line  # most commands name no store
+    """Return the options that named this command's store. A suggested command without them would change another."""
+    context = click.get_current_context()
+    words: list[str] = []
+    if data := context.params.get("data"):
+        words += ["--data", data]
+    elif url := context.params.get("url"):
+        words += ["--url", re.sub(r"(?<=://)[^/]*@", "", url)]
+        for name in ("user", "token_file", "ca_file"):
+            if value := context.meta.get(f"memoradb.{name}"):
+                words += [f"--{name.replace('_', '-')}", value]
+    if not words:
+        return ""
+    from memoradb.clients.setup.launch import shell_line  # most commands name no store
 
-            value = re.sub(r"(?<=://)[^/]*@", "", value) if name == "url" else value
-            return " " + shell_line([f"--{name}", value], "powershell")
-    return ""
+    return " " + shell_line(words, "powershell")
 
 
 def say_masked(count: int | None) -> None:

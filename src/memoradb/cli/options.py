@@ -120,7 +120,7 @@ def space_options(command: Any) -> Any:
     """Add ``--space`` and ``--read-space``, below ``server_options``."""
 
     @click.option(
-        "--space", "spaces", multiple=True, help="Use only this space. May be repeated; the first is the home."
+        "--space", "spaces", multiple=True, help="Use only this space. May be repeated; new memories go to the first."
     )
     @click.option("--read-space", "read_spaces", multiple=True, help="Also read this space. May be repeated.")
     @wraps(command)
