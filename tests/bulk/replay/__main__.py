@@ -18,7 +18,7 @@ TESTS = (
     "tests/bulk tests/cli/test_import_*.py tests/cli/test_transfer.py tests/sharing/test_bulk.py tests/test_frames.py "
     "tests/test_backends.py tests/manual/test_example_graphs.py"
 )
-PAGES = "README or tutorial or bulk.md or import-databases or graphrag or python-api or outgrowing or search.md"
+PAGES = "README or tutorial or database/import or graphrag or database/python or outgrowing or search.md"
 
 
 def record(checkout: str, folder: str) -> None:
