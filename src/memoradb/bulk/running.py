@@ -176,7 +176,8 @@ class _Running:
         update = Update(ledger, run.following, self._graph.fitting(job.all_key_bytes), self._input.has_header)
         done = job.run(update)
         version.check_unchanged()
-        update.finish(may_drop_types=self._tables is None or self._tables.has_given_plan)
+        tables = self._tables
+        update.finish(inferred=None if tables is None or tables.has_given_plan else tables.plan)
         counts = update.counts(run.is_dry)
         if run.is_dry:
             update.notes += (f"warning: {error.message} {error.hint}" for error in update.objections)

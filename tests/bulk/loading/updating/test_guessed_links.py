@@ -27,10 +27,11 @@ def test_links_that_are_no_longer_guessed_stay(tmp_path, repeats, unknown, guess
     with memoradb.open() as db:
         db.import_csv(tmp_path, guess_links=True)
         write(tmp_path, known + unknown * repeats)
-        with pytest.raises(ConfigurationError, match="makes no links `HAS_CUSTOMER`"):
+        with pytest.raises(ConfigurationError, match="makes no links `HAS_CUSTOMER`") as refused:
             db.import_csv(tmp_path, guess_links=guesses, update=True)
+        assert (LINK if guesses else "the options of the first import") in refused.value.hint
         assert db.execute(COUNT).value() == len(known)
-        db.import_csv(tmp_path, foreign_keys=LINK, update=True)
+        db.import_csv(tmp_path, guess_links=guesses, foreign_keys=LINK, update=True)
         assert db.execute(COUNT).value() == len(known)
         assert db.execute("MATCH (o:Orders) RETURN count(o)").value() == len(known) + len(unknown) * repeats
         db.import_csv(tmp_path, update=True, delete_many=True)

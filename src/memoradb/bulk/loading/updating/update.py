@@ -15,6 +15,7 @@ from memoradb.core.numeric.arrays import distinct
 from memoradb.storage.view import Element
 
 from ...hints import Use, counted
+from ...mapping.plan import ForeignKey, Plan
 from ...mapping.rows import NodeRows, RelationshipRows
 from ...values.columns import named
 from ...values.ids import Keys
@@ -86,15 +87,15 @@ class Update(Sink):
 
     # --- after the last row
 
-    def finish(self, may_drop_types: bool = True) -> None:
+    def finish(self, inferred: Plan | None = None) -> None:
         """Find what the source no longer has, and ask the guards.
 
-        Without ``may_drop_types``, a type of relationship that the source no longer gives counts as an accident.
+        ``inferred`` is the plan if this run has made it. If it lacks an earlier type of links, that may be an accident.
         """
         self._nodes.release()
         read_nodes = self.difference.kept(Element.NODE)
         self._find_missing_nodes()
-        self._find_missing_relationships(read_nodes, may_drop_types)
+        self._find_missing_relationships(read_nodes, inferred)
         deleted = self.difference.deleted
         if not (len(read_nodes) or self._options.delete_many) and (objection := self._other_source()):
             self.objections.insert(0, objection)
@@ -143,7 +144,7 @@ class Update(Sink):
         for label, count in lost.items():
             self._guard(count, existing[label], f"nodes `{label}`" if label else "nodes without a label")
 
-    def _find_missing_relationships(self, read_nodes: IntArray, may_drop_types: bool) -> None:
+    def _find_missing_relationships(self, read_nodes: IntArray, inferred: Plan | None) -> None:
         given = set(self._types)
         for group in self.own.of(Element.RELATIONSHIP):
             self._of_type(group.kind.names[0])
@@ -154,10 +155,10 @@ class Update(Sink):
             gone.append(ids)
             # One that goes with its node was judged with that, and one that is replaced is no loss.
             lost = int((~(is_in(starts, nodes) | is_in(ends, nodes))).sum()) - comparison.added
-            if may_drop_types or type in given:
+            if inferred is None or type in given:
                 self._guard(lost, count, f"relationships `{type}`")
             elif lost > 0 and not self._options.delete_many:
-                self.objections.append(_dropped_type(type, count))
+                self.objections.append(_dropped_type(type, count, inferred))
         self.difference.deleted[Element.RELATIONSHIP] = joined_ids(gone)
         self._types = {}
 
@@ -241,10 +242,15 @@ def _too_many(what: str) -> ConfigurationError:
     )
 
 
-def _dropped_type(type: str, count: int) -> ConfigurationError:
-    return ConfigurationError(
-        f"This run makes no links `{type}`, so the update would delete the source's {counted(count, 'relationship')} "
-        "of that type.",
-        hint=f"Give the options of the first import. A link that {Use('guess_links', True)} no longer finds in the "
-        f"values needs {Use('foreign_keys')} or a plan. To delete the links, add {Use('delete_many', True)}.",
-    )
+def _dropped_type(type: str, count: int, plan: Plan) -> ConfigurationError:
+    links = counted(count, "relationship")
+    message = f"This run makes no links `{type}`, so the update would delete the source's {links} of that type."
+    way = "give the options of the first import, or a plan that has them"
+    doubt = next((doubt for doubt in plan.doubts if doubt.entry.type == type), None)
+    if doubt is not None:
+        message += f" Today's values leave the link in doubt: {doubt.evidence}."
+        way = "update from a plan that has them"
+        entry = doubt.entry
+        if isinstance(entry, ForeignKey) and entry.target_key is None:
+            way = f"add {Use('foreign_keys', f'{type}={entry.source}.{entry.column}:{entry.target}')}"
+    return ConfigurationError(message, hint=f"To keep them, {way}. To delete them, add {Use('delete_many', True)}.")
