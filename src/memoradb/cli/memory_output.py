@@ -87,13 +87,13 @@ def say_undo(transaction: int) -> None:
     say(f"`memoradb memory undo {transaction}{same_store()}` takes it back.")
 
 
-def same_store() -> str:
+def same_store(takes_url: bool = True) -> str:
     """Return the options that named this command's store. A suggested command without them would change another."""
     context = click.get_current_context()
     words: list[str] = []
     if data := context.params.get("data"):
         words += ["--data", data]
-    elif url := context.params.get("url"):
+    elif takes_url and (url := context.params.get("url")):
         words += ["--url", re.sub(r"(?<=://)[^/]*@", "", url)]
         for name in ("user", "token_file", "ca_file"):
             if value := context.meta.get(f"memoradb.{name}"):
