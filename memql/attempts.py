@@ -163,7 +163,7 @@ def _begin_own(storage: Engine, execution: Execution, prepared: Prepared) -> Tra
     """Begin the transaction of an auto-commit write. Only a brief compiled one is sure to keep the writer lock."""
     options, statement = execution.options, execution.statement
     if statement is None or (execution.engines is Engines.COMPILED and storage.store.is_settled):
-        return storage.begin(exclusive=True, origin=options.origin, spaces=options.caller.spaces)
+        return storage.transactions.begin_exclusive(options.origin, options.caller.spaces)
     return begin(storage, statement, options.origin, _is_import(prepared.plan.logical.root, execution.given))
 
 

@@ -58,7 +58,7 @@ class Purging:
 
     def touch(self) -> None:
         """Let the purger look for work, if anything was ever erased."""
-        if self._has_erased():
+        if self._current.store.notes and self._has_erased():  # every commit asks
             self.purger.touch()
 
     def finish(self) -> None:

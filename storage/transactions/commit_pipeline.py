@@ -57,6 +57,7 @@ from .disk_space import DiskSpace
 from .gil_handoff import GilHandoff
 from .new_indexes import NewIndexes
 from .sequencer import MemorySequencer, Sequencer
+from .timeouts import Timeouts
 from .transaction import Committed, Transaction, store_replaced
 from .validation import check_commit, too_old
 from .writer_lock import WriterLock
@@ -93,12 +94,11 @@ class CommitParts(Struct, frozen=True, kw_only=True):
     memory: MemoryPool
     space: DiskSpace | None
     contention: Contention
+    timeouts: Timeouts
     check_notes: Callable[[GraphStore, Transaction, Changeset], None]
     """Validates changed graph notes, which ``validation`` does not cover."""
     on_progress: Callable[[], None] | None
     """Called now and then while a changeset is being applied, with the writer lock held."""
-    on_ended: Callable[[], None]
-    """Called in the committing thread after every commit, also one without changes."""
     on_written: Callable[[], None]
     """Called after a commit with changes, to schedule maintenance."""
     on_published: Callable[[], None]
@@ -171,7 +171,8 @@ class CommitPipeline:
                     self.await_state(store, committed.position)
                 else:
                     self.await_commit(store, committed.position)
-            parts.on_ended()
+            if parts.timeouts.watched:
+                parts.timeouts.expire()
             if committed.transaction is not None:
                 if self.gil_handoff is not None:
                     self.gil_handoff.end()
@@ -401,9 +402,8 @@ class CommitPipeline:
         if store is self._current.store:
             with sections.CRITICAL:  # this thread may be the one that syncs for the others
                 self.publish(self._parts.sequencer.wait(position))
-        if (
-            store is not self._current.store and store.snapshot().position < position
-        ):  # another entry may have that position
+        # In the new store, another entry may have that position.
+        if store is not self._current.store and store.snapshot().position < position:
             raise OutcomeUnknown("Leadership changed before the change was committed.")
 
     def publish_whole(self, store: GraphStore, position: int) -> None:

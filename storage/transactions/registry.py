@@ -5,43 +5,29 @@ from __future__ import annotations
 from itertools import count
 from weakref import ref
 
-from memoradb.core.clock import Clock
 from memoradb.core.concurrency.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.spaces import Spaces
 
-from ..memory_limit import MemoryPool
-from .commit_pipeline import CommitPipeline
-from .contention import Contention
-from .current_store import CurrentStore
+from .commit_pipeline import CommitParts, CommitPipeline
 from .preemptible import PreemptibleTransaction
 from .transaction import ExplicitTransaction, Transaction, check_begin
-from .writer_lock import WriterLock
 
 
 class TransactionRegistry:
-    """Begins transactions, gives them the parts of the database that they use, and ends those that time out."""
+    """Begins transactions, and gives them the parts of the database that they use."""
 
-    def __init__(
-        self,
-        current: CurrentStore,
-        pipeline: CommitPipeline,
-        writer_lock: WriterLock,
-        contention: Contention,
-        memory: MemoryPool,
-        clock: Clock,
-    ) -> None:
-        self.current = current
+    def __init__(self, parts: CommitParts, pipeline: CommitPipeline) -> None:
         self.pipeline = pipeline
-        self.writer_lock = writer_lock
-        self.contention = contention
-        self.memory = memory
-        self.clock = clock
+        self.current = parts.current
+        self.writer_lock = parts.writer_lock
+        self.contention = parts.contention
+        self.timeouts = parts.timeouts
+        self.memory = parts.memory
+        self.clock = parts.clock
         self.numbers = count(1)
         """Numbers the transactions as they begin, for operators. The log numbers commits separately."""
         self._explicit: set[ref[ExplicitTransaction]] = set()
-        self._timed: set[ref[ExplicitTransaction]] = set()
-        """Open transactions with a timeout, tracked so that idle ones release their snapshots."""
 
     def begin_exclusive(self, origin: Origin | None = None, spaces: Spaces | None = None) -> Transaction:
         """Begin a transaction that holds the writer lock until it ends; see ``Engine.begin``."""
@@ -86,34 +72,21 @@ class TransactionRegistry:
             transaction = ExplicitTransaction(self, snapshot, isolation, None, None)
         else:
             deadline_ns = self.clock.monotonic_ns() + timeout_ms * 1_000_000
-            self.expire()
+            self.timeouts.expire()
             transaction = ExplicitTransaction(self, snapshot, isolation, timeout_ms, deadline_ns)
-            self._timed.add(ref(transaction, self._timed.discard))
+            self.timeouts.watch(transaction)
         self._explicit.add(ref(transaction, self._explicit.discard))
         return _with_origin(transaction, origin)
 
     def list_open(self) -> list[ExplicitTransaction]:
         """Return the explicit transactions that are open."""
-        self.expire()
+        self.timeouts.expire()
         return [found for held in self._explicit.copy() if (found := held()) is not None and found.is_open]
 
     def limit_until(self, deadline_ns: int) -> Cancellation:
         """Return the calling thread's token with a further deadline."""
         outer = CURRENT.get()
         return Cancellation(self.clock, deadline_ns, () if outer is None else (outer,))
-
-    def forget(self, transaction: ExplicitTransaction) -> None:
-        """Unregister a finished transaction."""
-        self._timed.discard(ref(transaction))
-
-    def expire(self) -> None:
-        """Roll back all transactions that have timed out."""
-        if not self._timed:
-            return
-        now_ns = self.clock.monotonic_ns()
-        for held in self._timed.copy():
-            if (transaction := held()) is not None:
-                transaction.expire_if_due(now_ns)
 
 
 def _with_origin[T: Transaction](transaction: T, origin: Origin | None) -> T:

@@ -440,7 +440,7 @@ class ExplicitTransaction(Transaction):
             if not self._is_running:
                 self._let_go()
         self._contender.release()
-        self._registry.forget(self)
+        self._registry.timeouts.forget(self)
 
     def commit(self, wait: bool = True) -> Committed:
         with sections.CRITICAL:
@@ -470,7 +470,7 @@ class ExplicitTransaction(Transaction):
                 self._let_go()
         self._contender.release()
         if self._deadline_ns is not None:
-            self._registry.forget(self)
+            self._registry.timeouts.forget(self)
 
     def _let_go(self) -> None:
         """Release the changes, the read set and the snapshot, so that undo can be pruned."""

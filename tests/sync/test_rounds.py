@@ -421,9 +421,8 @@ def test_the_stored_sample_can_be_joined(store, tmp_path):
 
 def test_a_round_sends_a_commit_that_is_not_durable_yet_when_it_begins(pair):
     a, b = pair
-    with patch.object(
-        a.storage.pipeline, "await_commit"
-    ):  # like a writer on another thread that still waits for the disk
+    # Like a writer on another thread that still waits for the disk.
+    with patch.object(a.storage.pipeline, "await_commit"):
         a.memory.store("Cy keeps bees")
     assert a.storage.position < a.storage.store.position
     assert a.sync.run().sent and "Cy keeps bees" in settle(a, b)

@@ -107,7 +107,7 @@ def test_an_abandoned_transaction_lets_go_when_anybody_comes_by(
         case _:
             engine.rest()
     gc.collect()
-    assert held() is None and not engine.transactions._timed
+    assert held() is None and not engine.transactions.timeouts.watched
     with pytest.raises(DeadlineExceeded):
         abandoned.begin_statement()
 
