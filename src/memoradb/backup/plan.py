@@ -29,10 +29,11 @@ from .source import Source, checkpoint_mark
 SPACING_BYTES: Final = 16 << 20
 SPACING_TRANSACTIONS: Final = 50_000
 """The log between copied checkpoints. Replaying less than this is cheaper than sending a checkpoint."""
-COST_FACTOR: Final = 2
+COST_FACTOR: Final = 3
 SPACING_BYTES_MIN: Final = 8 << 10
 """A small database's checkpoint is sent sooner, so that its latest state does not depend on every old piece: after this
-much log, if the files that the backup lacks are at most ``COST_FACTOR`` times as large as that log."""
+much log, if the files that the backup lacks are at most ``COST_FACTOR`` times as large as that log. With its
+indexes, the checkpoint of forty short memories is 2.6 times as large as the log of thirty."""
 
 
 class Part(Struct, frozen=True):
