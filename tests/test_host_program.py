@@ -85,7 +85,7 @@ def test_a_command_may_tune_the_interpreter(tmp_path):
 def test_no_module_calls_into_cpython_through_ctypes():
     package = SOURCE / "memoradb"
     files = [file for folder in (package, *filter(Path.is_symlink, package.iterdir())) for file in folder.rglob("*.py")]
-    assert package / "core" / "signals.py" in files
+    assert package / "core" / "concurrency" / "signals.py" in files
     assert not [file for file in files if re.search(rb"pythonapi|py_object|PYFUNCTYPE", file.read_bytes())]
 
 

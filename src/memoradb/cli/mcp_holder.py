@@ -106,6 +106,7 @@ class McpHolder:
 
 def rehearse() -> None:
     """Serve a short conversation from a database in memory, to load all that a new holder's first answers need."""
+    import memoradb.sharing.open  # noqa: F401
     from memoradb.database import open_here
     from memoradb.sharing.host import Host
     from memoradb.sharing.ready import get_ready

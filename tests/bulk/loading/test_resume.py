@@ -226,8 +226,8 @@ def test_a_node_that_was_deleted_meanwhile_ends_the_import(tmp_path, small_parts
 LOADER = """
 import sys
 import memoradb
-from memoradb.bulk.files import blocks
-blocks.BLOCK_BYTES = 400
+from memoradb.bulk.files import text_blocks
+text_blocks.BLOCK_BYTES = 400
 nodes, edges, data, bad = sys.argv[1:]
 with memoradb.open(data) as db:
     def report(what, share):

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 PROGRAM = """
-from memoradb.core import hnsw
+from memoradb.core.numeric import hnsw
 hnsw._usearch()
 import pyarrow
 print(pyarrow.scalar(0, pyarrow.timestamp("s", "+01:00")).as_py())

@@ -179,6 +179,7 @@ def test_damaged_indexes_are_reported_left_out_of_copies_and_rebuilt(path, tmp_p
     assert max(built) == 1
 
 
+@pytest.mark.usefixtures("without_invariants")
 def test_check_compares_stored_indexes_with_the_data(path):
     with memoradb.open(path) as db:
         db.execute(CHANGES[1], {"first": 5, "last": 6})
