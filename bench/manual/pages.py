@@ -119,19 +119,42 @@ def _summary(tables: dict[str, Table]) -> Table:
     def nearest(system: str) -> str:
         return f"{cell('lsa', system, 'One query, ms')} ms at {cell('lsa', system, 'Recall, %')}% recall"
 
-    summary: Table = [["Benchmark", "MemoraDB", "Compared with"]]
-    if "ldbc" in tables:
-        summary += [
-            mean("ldbc", "interactive", "LDBC Interactive, a million generated nodes (embedded)"),
-            mean("ldbc", "bi", "LDBC Business Intelligence, the same graph (embedded)"),
-        ]
-    summary += [
-        mean("real", "real", "Three real graphs, our own queries (embedded)"),
+    def searched(system: str) -> str:
+        return f"{found(system)} in {cell('memories', system, 'Recall, ms')} ms"
+
+    def first_runs() -> list[str]:
+        ratio = float(f"{value('public', 'first run', 'Geometric mean'):.2g}")
+        title = "39 public queries, each run first after opening (embedded): geometric mean"
+        return [title, f"{ratio} times as long", "the fastest of DuckDB, Ladybug and lance-graph in each query"]
+
+    head, *rows = tables["recall"]
+    facts = dict(zip(head, next(row for row in rows if row[:2] == ["10,000 facts", "quiet"]), strict=True))
+    median = {name: f"{facts[name].split()[0]} ms" for name in ("`recall`", "FTS5", "tantivy", "Chroma")}
+    update = {
+        name: cell("import-update", "update of 1% of the orders", f"{name}, s") for name in ("MemoraDB", "DuckDB")
+    }
+    summary: Table = [
+        ["Benchmark", "MemoraDB", "Compared with"],
         [
-            "Long chats (LoCoMo): share of all relevant messages that a top-ten search finds",
-            f"{found('MemoraDB')} ({found('MemoraDB, no model')} without an embedding model)",
-            f"Mem0, vector search only: {found('Mem0')}",
+            "Long chats (LoCoMo), with an embedding model: relevant messages that a top-ten search finds",
+            searched("MemoraDB"),
+            ", ".join(f"{peer}: {searched(peer)}" for peer in ("Mem0", "Chroma", "LanceDB")),
         ],
+        ["The same without a model", searched("MemoraDB, no model"), "the systems above, with their model"],
+        [
+            "Recall among 10,000 facts, without a model (embedded)",
+            median["`recall`"],
+            f"SQLite FTS5: {median['FTS5']}, tantivy: {median['tantivy']}, Chroma: {median['Chroma']}",
+        ],
+        [
+            "Update an import of a million CSV rows, of which 1% have changed",
+            f"{update['MemoraDB']} s",
+            f"DuckDB's `MERGE`: {update['DuckDB']} s",
+        ],
+        first_runs(),
+        mean("ldbc", "interactive", "LDBC Interactive, a million generated nodes (embedded)"),
+        mean("ldbc", "bi", "LDBC Business Intelligence, the same graph (embedded)"),
+        mean("real", "real", "Three real graphs, our own queries (embedded)"),
         ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
         ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
     ]

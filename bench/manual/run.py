@@ -43,6 +43,7 @@ from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
 from bench.recall import run as recall
+from bench.relational import again
 from bench.report import ROUNDS
 from bench.retrieval import beside, fusion, libraries, lucene, ranking
 from bench.saved import RESULTS, load, save
@@ -99,6 +100,7 @@ PEERS: Final = {
     "lists-loading": PEER_PACKAGES,
     "tabular": tabular.PACKAGES,
     "updates": updates.PACKAGES,
+    "import-update": again.PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
     "linked-list": PEER_PACKAGES,
@@ -309,6 +311,7 @@ def main() -> None:
         "tabular": tabular.table,
         "ingestion": lambda: ingestion.table(options.servers),
         "updates": lambda: updates.table(options.servers),
+        "import-update": again.table,
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),

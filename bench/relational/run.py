@@ -44,10 +44,11 @@ with tempfile.TemporaryDirectory(dir=".") as folder, memoradb.open(folder) as db
     {work}
     print(json.dumps([time.process_time() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024]))
 """
+FOREIGN_KEY: Final = "HAS_CUSTOMER=Orders.customer_id:Customers"
 WORKS: Final = {
     "fetch": "for table in ('customers', 'orders'): "
     "sqlite3.connect('shop.db').execute(f'SELECT * FROM {table}').fetchall()",
-    "csv": "db.import_csv(['customers.csv', 'orders.csv'], foreign_keys='HAS_CUSTOMER=Orders.customer_id:Customers')",
+    "csv": f"db.import_csv(['customers.csv', 'orders.csv'], foreign_keys={FOREIGN_KEY!r})",
     "sqlite": "db.import_tables('shop.db')",
 }
 
@@ -55,12 +56,16 @@ WORKS: Final = {
 def write_sources(folder: Path, rows: int) -> None:
     with closing(sqlite3.connect(folder / "shop.db")) as connection:
         connection.executescript(SCHEMA.format(customers=rows // 10))
-        for table in ("customers", "orders"):
-            cursor = connection.execute(f"SELECT * FROM {table}")
-            with open(folder / f"{table}.csv", "w", encoding="utf-8", newline="") as file:
-                writer = csv.writer(file)
-                writer.writerow(column[0] for column in cursor.description)
-                writer.writerows(cursor)
+        write_csv(connection, folder)
+
+
+def write_csv(connection: sqlite3.Connection, folder: Path) -> None:
+    for table in ("customers", "orders"):
+        cursor = connection.execute(f"SELECT * FROM {table}")
+        with open(folder / f"{table}.csv", "w", encoding="utf-8", newline="") as file:
+            writer = csv.writer(file)
+            writer.writerow(column[0] for column in cursor.description)
+            writer.writerows(cursor)
 
 
 def measure(work: str, folder: Path) -> tuple[float, float]:
