@@ -336,7 +336,7 @@ def test_an_export_outlives_the_files_of_its_checkpoint(tmp_path):
             db.execute("MATCH (n) SET n.text = toString(rand())")
             db.checkpoint()
         assert not all(file.exists() for file in files)
-        with patch.object(type(db.storage), "snapshot", return_value=snapshot):
+        with patch.object(db.storage, "snapshot", return_value=snapshot):
             db.export_jsonl(tmp_path / "out.jsonl")
     assert (tmp_path / "out.jsonl").read_text().count('"old') == 300
 
