@@ -135,6 +135,10 @@ def _summary(tables: dict[str, Table]) -> Table:
     }
     summary: Table = [
         ["Benchmark", "MemoraDB", "Compared with"],
+        mean("ldbc", "interactive", "LDBC Interactive, a million generated nodes (embedded)"),
+        mean("ldbc", "bi", "LDBC Business Intelligence, the same graph (embedded)"),
+        mean("real", "real", "Three real graphs, our own queries (embedded)"),
+        first_runs(),
         [
             "Long chats (LoCoMo), with an embedding model: relevant messages that a top-ten search finds",
             searched("MemoraDB"),
@@ -151,10 +155,6 @@ def _summary(tables: dict[str, Table]) -> Table:
             f"{update['MemoraDB']} s",
             f"DuckDB's `MERGE`: {update['DuckDB']} s",
         ],
-        first_runs(),
-        mean("ldbc", "interactive", "LDBC Interactive, a million generated nodes (embedded)"),
-        mean("ldbc", "bi", "LDBC Business Intelligence, the same graph (embedded)"),
-        mean("real", "real", "Three real graphs, our own queries (embedded)"),
         ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
         ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
     ]
