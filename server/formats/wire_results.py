@@ -42,6 +42,9 @@ def plain_answer(number: int, result: StatementResult, standing: ServerStatus | 
         return _done(number, result, standing)
     if result.row_count > ROWS_A_FRAME or result.row_count * len(result.columns) > SHORT_WEIGHT:
         return None
+    count = len(result.values[0])  # less than ``row_count`` if a stream has sent rows
+    if not count:
+        return _done(number, result, standing)
     columns = []
     for values in result.values:
         column = plain_column(values)
@@ -49,7 +52,7 @@ def plain_answer(number: int, result: StatementResult, standing: ServerStatus | 
             return None
         columns.append(column)
     try:
-        rows = encode_value(Rows(number, result.row_count, columns))
+        rows = encode_value(Rows(number, count, columns))
     except UnicodeEncodeError:
         return None
     return encode_frame(Frame(FrameType.ROWS, rows)) + _done(number, result, standing)

@@ -76,7 +76,8 @@ def writing(cluster, model, choice):
 
 
 def assert_whole(member, model):
-    with connected(member) as db:
+    # Over the wire protocol, 0.9.0 may garble the end of a result that has few rows and about a megabyte.
+    with memoradb.connect(member.http, read="linearizable", retry_seconds=120) as db:
 
         def run(text, parameters):
             return db.execute(text, parameters).rows

@@ -23,6 +23,7 @@ from memoradb.server.running import streaming
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.server.fleet.servers import Servers
 from tests.server.served import serve
+from tests.server.ways_in import connect
 from tests.waiting import eventually
 
 ENDLESS = f"UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN b, '{'x' * 500}' AS text"
@@ -242,3 +243,15 @@ def test_a_client_that_leaves_while_its_result_is_ended_causes_no_logged_error(c
     asyncio.run(end_result())
     gc.collect()
     assert not caplog.records
+
+
+@pytest.mark.parametrize("write", ["", "CREATE (:Made)"])
+@pytest.mark.parametrize("count", [2, 80, 300])
+@pytest.mark.parametrize("protocol", ["wire", "http", "bolt"])
+def test_a_few_long_rows_arrive_once(served, protocol, count, write):
+    """Their number alone would suit the short form of an answer, although the stream has taken them."""
+    text = "x" * 5_000
+    statement = f"UNWIND range(1, {count}) AS i {write} RETURN i, $text + i AS text"
+    with connect(getattr(served, f"{protocol}_url")) as client:
+        rows = client.execute(statement, {"text": text}).rows
+    assert list(map(tuple, rows)) == [(i, f"{text}{i}") for i in range(1, count + 1)]
