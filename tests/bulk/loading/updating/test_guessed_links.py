@@ -36,3 +36,13 @@ def test_links_that_are_no_longer_guessed_stay(tmp_path, repeats, unknown, guess
         assert db.execute("MATCH (o:Orders) RETURN count(o)").value() == len(known) + len(unknown) * repeats
         db.import_csv(tmp_path, update=True, delete_many=True)
         assert db.execute(COUNT).value() == 0
+
+
+def test_a_plan_that_drops_a_few_links_is_followed(tmp_path):
+    (shop := tmp_path / "shop").mkdir()
+    write(shop, ["c1", "c1", "c2"])
+    with memoradb.open() as db:
+        db.import_csv(shop, guess_links=True, name="shop")
+        db.import_csv(shop, key=["Orders=order_id", "Customers=customer_id"], save_plan=tmp_path / "unlinked.toml")
+        db.import_plan(tmp_path / "unlinked.toml", name="shop", update=True)
+        assert db.execute(COUNT).value() == 0
