@@ -100,3 +100,9 @@ def manual_jobs(monkeypatch):
 def without_invariants(monkeypatch):
     """Storage skips its costly checks, for a test that damages an index or counts the work of closing."""
     monkeypatch.setattr(invariants, "ENABLED", False)
+
+
+if os.environ.get("MEMORADB_TEST_MODELS"):
+    import tqdm
+
+    tqdm.tqdm.monitor_interval = 0  # the first download's progress bar would leave a thread, which counts as a leak

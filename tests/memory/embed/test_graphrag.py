@@ -1,8 +1,10 @@
 """The GraphRAG guide with the real English model. ``tests/docs`` runs it with a stand-in."""
 
+import json
 import re
 
 import memoradb
+from tests.cli.command import memoradb as command
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
@@ -42,6 +44,8 @@ def test_python_the_shell_mcp_and_http_find_the_passage(tmp_path, monkeypatch):
     with PageRun(page, tmp_path, downloads=True) as run:
         outputs = [(block.result, run.run(block).text) for block in page.examples]
     assert [text for shown, text in outputs if shown and not agrees(shown.text, text)] == []
-    assert "all-MiniLM-L6-v2" in outputs[0][1] and sum(GUIDE_PASSAGE in text for _, text in outputs) == 3
+    assert "all-MiniLM-L6-v2" in outputs[0][1] and sum(GUIDE_PASSAGE in text for _, text in outputs) == 2
+    script = f":param question {json.dumps(GUIDE_QUESTION)}\n{STATEMENT};\n"
+    assert GUIDE_PASSAGE in command("shell", "--data", tmp_path / "library", stdin=script).stdout
     with serve(path=tmp_path / "library") as served:
         assert GUIDE_PASSAGE in served.query(STATEMENT, {"question": GUIDE_QUESTION}).body.decode()
