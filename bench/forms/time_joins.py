@@ -64,10 +64,11 @@ def _graph(size: int) -> tuple[str, ...]:
 
 def pairs(people: int) -> list[Pair]:
     found: list[Pair] = []
-    for size in (people * 3 // 100, people * 12 // 100):
+    # A name has no count of rows, because callers match the pairs of different scales by it.
+    for word, size in (("small", people * 3 // 100), ("four times as large", people * 12 // 100)):
         for index in ((), _INDEX):
             setup = (*_graph(size), *index)
             for name, form, fastest in _SPELLINGS:
-                title = f"{name}, {size:,} rows{', index' if index else ''}"
+                title = f"{name}, {word}{', index' if index else ''}"
                 found.append(Pair(title, form + _TOTAL, fastest + _TOTAL, setup=setup))
     return found
