@@ -1,4 +1,4 @@
-"""The work on a store besides commits: checkpoints, index builds, and making room under the memory limit."""
+"""The work on a store besides commits: checkpoints, index builds, and freeing deleted data."""
 
 from __future__ import annotations
 

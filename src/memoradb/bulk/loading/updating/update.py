@@ -252,5 +252,6 @@ def _dropped_type(type: str, count: int, plan: Plan) -> ConfigurationError:
         way = "update from a plan that has them"
         entry = doubt.entry
         if isinstance(entry, ForeignKey) and entry.target_key is None:
-            way = f"add {Use('foreign_keys', f'{type}={entry.source}.{entry.column}:{entry.target}')}"
+            link = f"{type}={entry.source}.{entry.column}:{entry.target}"
+            way = f"add {Use('foreign_keys', link)}"
     return ConfigurationError(message, hint=f"To keep them, {way}. To delete them, add {Use('delete_many', True)}.")
