@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import cache
 from importlib import import_module
+from importlib.util import find_spec
 from typing import Any
 
 from .errors import MissingExtra
@@ -15,6 +16,11 @@ def extra_hint(extra: str) -> str:
     from .host.installation import Installation  # importlib.metadata is slow to import
 
     return f"Install the extra `{extra}` with: {Installation.current().command_for(extra)}"
+
+
+def has_embed_extra() -> bool:
+    """Return whether the packages that run an embedding model are installed."""
+    return all(map(find_spec, ("huggingface_hub", "tokenizers")))
 
 
 def import_extra(module: str, extra: str, feature: str) -> Any:

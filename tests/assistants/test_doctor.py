@@ -14,6 +14,7 @@ from bench.assistants.knocking import delivered
 from memoradb.assistants import doctor
 from memoradb.assistants.install.clients import clients
 from memoradb.clients.setup.entries import Document
+from memoradb.core.extras import extra_hint
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations.embedding import Progress
 from tests.cli.command import memoradb as cli
@@ -61,11 +62,17 @@ def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
 )
 def test_it_names_the_model_that_would_find_more(monkeypatch, model, unread, advice):
     monkeypatch.setenv("LANGUAGE", "en")
+    monkeypatch.setattr(doctor, "has_embed_extra", lambda: True)
     name = model and f"{SHORT_NAMES[model]}@1"
     loading, opener = Progress(name, name, ready=False), MagicMock()
     opener().__enter__().memory.run.side_effect = [loading, Progress(name, name, unread=unread)]
     told = doctor._model_advice(opener, "/store")
     assert told.endswith(advice) if advice else told is None
+
+
+def test_it_names_the_extra_that_a_model_needs(monkeypatch):
+    monkeypatch.setattr(doctor, "has_embed_extra", lambda: False)
+    assert doctor._model_advice(memoradb.open, "/store").endswith(f"needs an extra. {extra_hint('embed')}")
 
 
 def test_it_counts_the_memories_that_wait_for_the_model(monkeypatch):

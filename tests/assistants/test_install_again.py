@@ -57,6 +57,8 @@ def test_no_limit_widens_unless_an_option_says_so(home, name):
     possible += [(option, str(home / folder)) for option, folder in folders]
     for _ in range(2):
         first = [option for option in possible if chance.random() < 0.7]
+        if ("--read-space", "team") in first:  # alone, it would leave nowhere to capture
+            first = list(dict.fromkeys([*first, ("--space", "work")]))
         install(name, "--yes", "--reset", *words_of(first))
         before = snapshot()
         output = install(name, "--yes", *words_of(option for option in first if chance.random() < 0.4))
@@ -77,6 +79,14 @@ def test_no_limit_widens_unless_an_option_says_so(home, name):
     newcomer = "codex" if name == "gemini" else "gemini"
     install(newcomer, "--yes", "--capture")
     assert written(newcomer) == expected
+
+
+def test_an_assistant_that_only_reads_does_not_capture_beside_one_that_does():
+    install("codex", "--yes", "--read-space", "team")
+    install("gemini", "--yes", "--reset")
+    output = install("codex", "gemini", "--yes", "--capture")
+    assert written("codex") == {("--read-space", "team")} and written("gemini") == {("--capture",)}
+    assert "Capture is off in codex" in output and "capture in gemini" in output and "(--capture)" not in output
 
 
 def test_the_choices_in_the_files_of_the_last_release_are_kept(home):

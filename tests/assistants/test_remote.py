@@ -130,6 +130,20 @@ def test_an_installation_for_a_server_works_and_holds_no_token(options, home):
     assert not (home / ".claude/settings.json").exists() and not os.path.exists(own_store())
 
 
+@pytest.mark.parametrize(
+    ("rights", "captures"), [(["--read-only"], False), (["--read-space", "team"], False), (["--space", "ada"], True)]
+)
+def test_capture_is_on_only_with_a_token_that_may_write(home, tmp_path, rights, captures):
+    with serve(path=tmp_path / "data") as served:
+        (tmp_path / "token").write_text(cli("token", "add", "ada", *rights, "--data", tmp_path / "data").stdout)
+        position = served.database.storage.position
+        options = ["--url", served.http_url, "--token-file", tmp_path / "token"]
+        output = cli("install", "claude-code", "--yes", "--capture", *options).output
+        assert served.database.storage.position == position
+    assert ("--capture" in (home / ".claude/settings.json").read_text()) == captures
+    assert ("On: the tools; reminders; capture." in output) == captures != ("Capture is off in claude-code" in output)
+
+
 def test_the_installer_changes_nothing_without_a_valid_token(options, home):
     error = cli("install", "cursor", "--yes", *options[:2]).exception
     assert isinstance(error, AuthenticationError) and "--token-file" in error.hint

@@ -28,6 +28,7 @@ from memoradb.clients.setup.files import File, OwnFile, SharedFile, shown
 from memoradb.clients.setup.launch import access_warning, shell_line
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, MemoraDBError
+from memoradb.core.extras import extra_hint, has_embed_extra
 from memoradb.core.host.hook_folder import CLOSED, HookFolder
 from memoradb.core.host.local_paths import is_same
 from memoradb.core.host.own_store import VARIABLE, own_store, remote_store
@@ -354,7 +355,9 @@ def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) ->
     def choose(model: str) -> str:
         data = ["--data", store] if store and not is_same(store, own_store()) else []
         line = shell_line([NAME, "memory", "reembed", model, *data], "powershell")
-        return f"Run `{line}`{'' if store else ' on the server'}."
+        if not store:
+            return f"Run `{line}` on the server."
+        return f"Run `{line}`." if has_embed_extra() else f"`{line}` needs an extra. {extra_hint('embed')}"
 
     if not (progress.wanted or progress.active):
         return f"Recall compares words alone; a model would find by meaning too. {choose(proposed_model())}"

@@ -86,14 +86,22 @@ def run(
     if not choices:
         return False
     scope = installation.scope(choices)
-    stores = _stores([chosen.access for chosen in choices.values()], scope)
+    store_of = {name: _store(chosen.access, scope) for name, chosen in choices.items()}
+    stores = _distinct(store_of.values())
     _check(given, stores, model, reads_files=bool(imports or follow))
 
     with_hook = [name for name in choices if found[name].has_hook]
+    read_only = [store for store in stores if store.is_read_only]
+    may_capture = [name for name in with_hook if store_of[name] not in read_only]
+    if refused := [name for name in with_hook if choices[name].captures and name not in may_capture]:
+        advice = "To capture, install with --space, or with a token that may write."
+        click.echo(f"Capture is off in {', '.join(refused)}, which may only read. {advice}", err=True)
     if given.capture is None:
-        for name, captures in questions.capture(with_hook, {} if given.reset else installation.choices).items():
+        for name, captures in questions.capture(may_capture, {} if given.reset else installation.choices).items():
             choices[name] = choices[name]._replace(captures=captures)
-    choices |= {name: choices[name]._replace(captures=False) for name in choices if name not in with_hook}
+    choices |= {name: choices[name]._replace(captures=False) for name in choices if name not in may_capture}
+    captured = [name for name in choices if choices[name].captures]
+    capturing_stores = _distinct(store_of[name] for name in captured)
     launches = {name: chosen.launch(program) for name, chosen in choices.items()}
     chosen = {name: clients(launches[name])[name] for name in choices}
     for name in questions.permissions(chosen):
@@ -104,11 +112,10 @@ def run(
     own_name = installation.name_after(given)
     if dry_run:
         _show_choices(choices, own_name)
-        for each in _stores([chosen.access for chosen in choices.values() if chosen.captures], scope):
+        for each in capturing_stores:
             each.tell_of_readers(own_name)
         return is_decided and edits.is_complete
 
-    captured = [name for name in choices if choices[name].captures]
     store, *others = stores
     sources, imported, learner = list[Path](), list[Path](), None
     if not others:  # with several stores, it is unclear which one a question is about
@@ -123,7 +130,7 @@ def run(
     if pending:
         click.echo(printable(edits.listing()))
     _show_choices(choices, own_name)
-    for each in _stores([choices[name].access for name in captured], scope):
+    for each in capturing_stores:
         each.tell_of_readers(own_name)
     if pending:
         questions.confirm(default=True)
@@ -137,7 +144,7 @@ def run(
         each.set_up(imported, follow, learner, model)
     if done or (questions.is_asking and edits.is_complete):
         set_up = {name: client for name, client in chosen.items() if client.is_installed}
-        _report(set_up, captured, stores, has_history=bool(sources and not imported))
+        _report(set_up, may_capture, captured, stores, has_history=bool(sources and not imported))
     if done:
         click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
     return is_decided and edits.is_complete and all(each.is_complete for each in stores)
@@ -160,14 +167,20 @@ def _choices_after(given: Given, names: Iterable[str], installation: Installatio
     return choices
 
 
-def _stores(accesses: list[Access], scope: Scope) -> list[Store]:
-    """Return each store or server that is used, once for each home space."""
-    stores = list[Store]()
-    for data, remote, spaces, read_spaces in accesses:
-        store = Store(data, remote, spaces[0] if spaces else "", scope, is_read_only=bool(read_spaces and not spaces))
-        if store not in stores:
-            stores.append(store)
-    return stores
+def _store(access: Access, scope: Scope) -> Store:
+    data, remote, spaces, read_spaces = access
+    return Store(
+        data, remote, spaces[0] if spaces else "", scope, has_only_read_spaces=bool(read_spaces and not spaces)
+    )
+
+
+def _distinct(stores: Iterable[Store]) -> list[Store]:
+    """Return each store or server once for each home space."""
+    distinct = list[Store]()
+    for store in stores:
+        if store not in distinct:
+            distinct.append(store)
+    return distinct
 
 
 def _check(given: Given, stores: list[Store], model: str | None, reads_files: bool) -> None:
@@ -234,19 +247,18 @@ def _drop_notes(installation: Installation, changed: dict[str, Choices]) -> None
             drop_excluded(before.access.directory or remote_store(), name, chosen.scope if chosen.captures else None)
 
 
-def _report(chosen: dict[str, Client], captured: list[str], stores: list[Store], has_history: bool) -> None:
+def _report(
+    chosen: dict[str, Client], may_capture: list[str], captured: list[str], stores: list[Store], has_history: bool
+) -> None:
     """Say what is on, and how to turn on the rest."""
     on, off = ["the tools"], list[str]()
     if with_hook := [name for name, client in chosen.items() if client.has_hook]:
         on.append("reminders")
-    uncaptured = [name for name in with_hook if name not in captured]
-    if captured and uncaptured:
-        on.append(f"capture in {', '.join(captured)}")
-        off.append(f"capture in {', '.join(uncaptured)} (--capture)")
-    elif uncaptured:
-        off.append("capture, so new sessions are not remembered (--capture)")
-    elif with_hook:
-        on.append("capture")
+    if capturing := [name for name in with_hook if name in captured]:
+        on.append("capture" if capturing == with_hook else f"capture in {', '.join(capturing)}")
+    if uncaptured := [name for name in with_hook if name in may_capture and name not in captured]:
+        where = f" in {', '.join(uncaptured)}" if capturing else ", so new sessions are not remembered"
+        off.append(f"capture{where} (--capture)")
     if asking := [name for name, client in chosen.items() if client.lacks_permission]:
         off.append(f"tool calls without a question in {', '.join(asking)} (install again, and answer yes)")
     if has_history:

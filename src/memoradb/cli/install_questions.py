@@ -17,12 +17,13 @@ from memoradb.assistants.install.language import proposed_model
 from memoradb.assistants.installed import known_clients
 from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.files import shown
+from memoradb.core.extras import has_embed_extra
 from memoradb.core.host.capture_scope import Scope
 from memoradb.core.text.printable import printable
 from memoradb.exchange import history
 from memoradb.memory.transfer.assistant_homes import Homes
 
-from .install_store import LEARNERS, LEARNING_REQUESTS, Learner, Store, has_embed_extra
+from .install_store import LEARNERS, LEARNING_REQUESTS, Learner, Store
 
 FOLDERS_MAX: Final = 10
 """The folders of the latest sessions whose commits are offered."""

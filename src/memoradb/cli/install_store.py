@@ -7,7 +7,6 @@ import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -18,7 +17,7 @@ from memoradb.assistants.hook import following
 from memoradb.assistants.install.language import proposed_model
 from memoradb.clients.registry import ASSISTANTS
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.extras import extra_hint
+from memoradb.core.extras import extra_hint, has_embed_extra
 from memoradb.core.host.capture_scope import Scope
 from memoradb.core.host.own_store import own_store
 from memoradb.core.host.person import this_person
@@ -28,6 +27,10 @@ from memoradb.server.client.assistant import Remote
 
 LEARNING_REQUESTS: Final = 20
 """The most requests a day for learning rules. It spreads the cost of a long imported history over several days."""
+SERVER_SECONDS: Final = 10
+"""The longest wait for a server to say whether a token may write."""
+_REFUSED: Final = ("25G02", "42NFF")
+"""The statuses of a write by a caller that may only read, and of one outside its spaces."""
 
 
 class Learner(NamedTuple):
@@ -67,7 +70,7 @@ class Store:
     remote: Remote | None = None
     space: str = ""
     scope: Scope = field(default_factory=Scope)
-    is_read_only: bool = False
+    has_only_read_spaces: bool = False
     is_complete: bool = True
 
     @property
@@ -79,6 +82,19 @@ class Store:
     def is_local(self) -> bool:
         """Whether its models can be chosen here."""
         return self.remote is None
+
+    @cached_property
+    def is_read_only(self) -> bool:
+        """Whether the assistants may store nothing. A server is asked with a write that is rolled back."""
+        if not self.remote:
+            return self.has_only_read_spaces
+        try:
+            with self.remote.connect(seconds=SERVER_SECONDS) as database, database.begin() as transaction:
+                transaction.memory.store("A test of the right to write")
+                transaction.rollback()
+        except MemoraDBError as error:  # an upgrade must work while the server is away
+            return error.gqlstatus in _REFUSED
+        return False
 
     @property
     def consent(self) -> following.Consent:
@@ -244,8 +260,3 @@ class Store:
             self.is_complete = False
             return
         self.models = self.models._replace(embedding=None if model == "none" else model)
-
-
-def has_embed_extra() -> bool:
-    """Return whether the packages that run an embedding model are installed."""
-    return all(map(find_spec, ("huggingface_hub", "tokenizers")))
