@@ -32,7 +32,7 @@ def procedures() -> Iterable[Procedure]:
         ("swapNote", [("name", "STRING"), ("before", "ANY"), ("after", "STRING?")], [], _swap_note, "WRITE"),
     )
     return [
-        make_procedure(f"bulk.{name}", inputs, outputs, function, mode, "", True, action=Action.WRITE)
+        make_procedure(f"bulk.{name}", inputs, outputs, function, mode, "", True, action=Action.WRITE, is_internal=True)
         for name, inputs, outputs, function, mode in declared
     ]
 

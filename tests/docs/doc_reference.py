@@ -153,6 +153,8 @@ def procedures_page(database: Database) -> str:
     for procedure in database.query_engine.procedures:
         if procedure.name.startswith("memory.") or registry.family_of(procedure.name):  # they have their own pages
             continue
+        if procedure.is_internal:
+            continue
         lines += [f"## {procedure.name}", "", procedure.description, "", f"Mode: `{procedure.mode}`.", ""]
         for what, fields in (("Input", procedure.inputs), ("Yields", procedure.outputs)):
             if not fields:
