@@ -29,7 +29,7 @@ from numpy.typing import NDArray
 
 from ..concurrency.cancellation import check_cancelled
 from ..encoding.packed_vectors import PACKABLE, Packed, pack
-from ..numeric.arrays import distinct, distinct_places, is_run, offsets_of
+from ..numeric.arrays import distinct, distinct_places, is_run, item_positions, offsets_of
 from ..scalars.allocation import counted
 from ..temporal.columns import KINDS, TemporalColumn, concat_temporal, temporal_column
 from ..values import NodeRef, PathRef, RelationshipRef, Value
@@ -728,11 +728,8 @@ def ragged_positions(offsets: IntArray, positions: IntArray) -> tuple[IntArray, 
     (array([0, 3, 5]), array([2, 3, 4, 0, 1]))
     """
     starts = offsets.take(positions)
-    lengths = offsets.take(positions + 1) - starts
-    out = np.zeros(len(positions) + 1, np.int64)
-    np.cumsum(lengths, out=out[1:])
-    inner = np.repeat(starts - out[:-1], lengths) + np.arange(out[-1])
-    return out, inner
+    gathered = offsets_of(offsets.take(positions + 1) - starts)
+    return gathered, item_positions(starts, gathered)
 
 
 def node_column(slots: IntArray, mask: BoolArray | None = None) -> TypedColumn:

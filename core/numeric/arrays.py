@@ -259,3 +259,12 @@ def offsets_of(lengths: NDArray[np.int64]) -> NDArray[np.int64]:
     offsets = np.zeros(len(lengths) + 1, np.int64)
     lengths.cumsum(out=offsets[1:])
     return offsets
+
+
+def item_positions(starts: NDArray[np.int64], offsets: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Return the positions of the items of lists that begin at ``starts``, and whose lengths ``offsets`` sums up.
+
+    >>> item_positions(np.array([7, 0, 2]), np.array([0, 2, 2, 3]))
+    array([7, 8, 2])
+    """
+    return ascending(0, offsets.item(-1)) + (starts - offsets[:-1]).repeat(offsets[1:] - offsets[:-1])

@@ -24,7 +24,7 @@ from memoradb.core.columnar.columns import (
 )
 from memoradb.core.columnar.list_columns import typed_lists
 from memoradb.core.columnar.vector_columns import VectorColumn
-from memoradb.core.numeric.arrays import offsets_of
+from memoradb.core.numeric.arrays import item_positions, offsets_of
 from memoradb.core.scalars.allocation import SHORT_LIST
 from memoradb.core.temporal.columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
@@ -32,7 +32,7 @@ from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from . import byte_search, temporal, vectors
 from .membership import in_constant
 from .per_string import ConvertedColumn, Memo, remembered, unconverted
-from .ragged import item_positions, true_counts
+from .ragged import true_counts
 from .strings import predicate, searched, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)

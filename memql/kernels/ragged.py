@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.columnar.columns import BoolArray, CodedLists, Column, IntArray, RaggedColumn
-from memoradb.core.numeric.arrays import ascending, offsets_of, true_positions
+from memoradb.core.numeric.arrays import item_positions, offsets_of, true_positions
 
 SPARSE_SHARE: Final = 8
 """The lists for each true item from which finding each such item's list is faster than counting in every list.
@@ -26,15 +26,6 @@ def flattened(lists: RaggedColumn) -> tuple[IntArray, Column]:
     items, starts, lengths = lists.spans()
     offsets = offsets_of(lengths)
     return offsets, items.take(item_positions(starts, offsets))
-
-
-def item_positions(starts: IntArray, offsets: IntArray) -> IntArray:
-    """Return the positions of the items of lists that begin at ``starts``, and whose lengths ``offsets`` sums up.
-
-    >>> item_positions(np.array([7, 0, 2]), np.array([0, 2, 2, 3]))
-    array([7, 8, 2])
-    """
-    return ascending(0, offsets.item(-1)) + (starts - offsets[:-1]).repeat(offsets[1:] - offsets[:-1])
 
 
 def true_counts(flags: BoolArray, offsets: IntArray) -> IntArray:

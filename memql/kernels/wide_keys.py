@@ -26,13 +26,13 @@ from memoradb.core.columnar.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.numeric.arrays import largest, offsets_of, true_positions
+from memoradb.core.numeric.arrays import item_positions, largest, offsets_of, true_positions
 from memoradb.core.numeric.growth import grown
 from memoradb.core.temporal.columns import TemporalColumn
 
 from .grouping import float_codes
 from .integer_table import MIX, IntegerTable
-from .ragged import flattened, item_positions, true_counts
+from .ragged import flattened, true_counts
 
 ITEMS_MAX: Final = 1 << 21
 """The most items of a column's lists in one batch. They are hashed in one step, with 32 bytes of arrays for each."""
