@@ -1,7 +1,6 @@
 """Measures what deleted data still costs: memory after many turnovers, disk space and time. Needs Linux.
 
-Private memory is what the system cannot evict. Each reading is the median of the five turnovers up to it, since memory
-rises and falls between two passes that free it.
+Private memory is what the system cannot evict. Each reading is the mean of the ``WINDOW`` turnovers up to it.
 """
 
 from __future__ import annotations
@@ -30,6 +29,9 @@ from .workloads import KINDS, WORKLOADS, create, turn_over
 
 EARLY, LATE = 50, 150
 """The turnovers after which memory is compared."""
+WINDOW: Final = 24
+"""Memory rises and falls between two passes that free it. With both search indexes it can alternate between 85
+and 95 MB, and a median then gives either."""
 GROWTH_MAX, BYTES_PER_DELETED = 1.05, 20
 """The memory that is allowed at the later one."""
 THREADS: Final = 10
@@ -80,7 +82,7 @@ def readings_of_turnovers(name: str, place: str, late: int = LATE) -> list[float
 def turnovers(name: str, place: str, late: int = LATE) -> Row:
     """Compare the memory of a workload after ``late`` turnovers with what is allowed."""
     workload, readings = WORKLOADS[name], alone(__name__, "readings_of_turnovers", name, place, late)
-    first, last = (statistics.median(readings[number - 4 : number + 1]) for number in (EARLY, late))
+    first, last = (statistics.fmean(readings[number + 1 - WINDOW : number + 1]) for number in (EARLY, late))
     deleted = (late - EARLY) * workload.live * workload.deleted_per_row
     allowed = GROWTH_MAX * first + BYTES_PER_DELETED * deleted / 1e6
     return Row(
