@@ -80,6 +80,11 @@ def test_the_layers_of_the_server_name_every_module_of_its_topic_folders():
         assert modules - listed == set()
 
 
+def test_the_engine_and_the_map_of_the_code_stay_short():
+    assert (ROOT / "storage/engine.py").read_text("utf-8").count("\n") <= 600
+    assert (ROOT / "ARCHITECTURE.md").stat().st_size <= 12_000
+
+
 @pytest.mark.parametrize("name", ["core", "server"])
 def test_no_folder_is_a_heap_of_modules(name):
     counts = Counter(path.parent.relative_to(ROOT) for path in (ROOT / name).rglob("[!_]*.py"))

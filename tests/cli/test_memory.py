@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 from rich.cells import cell_len
 
-from memoradb.cli.memory_output import say_memory
+from memoradb.cli.memory_output import same_store, say_memory
 from tests.cli.command import memoradb
 from tests.windows.skips import not_on_windows
 
@@ -88,3 +88,9 @@ def test_a_suggested_undo_names_the_same_store(tmp_path: Path) -> None:
     for line in (stored.split("`")[1], imported.partition("To undo the import: ")[2]):
         assert memoradb(*shlex.split(line)[1:]).exit_code == 0
     assert memoradb("memory", "list", "--data", data).stdout.startswith("No memories found.")
+
+
+def test_a_suggested_command_shows_no_password() -> None:
+    with click.Context(click.Command("store")) as context:
+        context.params["url"] = "http://ada:se@cret@127.0.0.1:8080/db/team"
+        assert shlex.split(same_store()) == ["--url", "http://127.0.0.1:8080/db/team"]

@@ -16,6 +16,11 @@ base = pytest.importorskip("langgraph.store.base", reason="needs LangGraph: run 
 
 from memoradb.integrations.langgraph import MemoraDBStore  # noqa: E402
 
+# LangGraph calls this deprecated function on an embedding function.
+pytestmark = pytest.mark.filterwarnings(
+    "ignore:'asyncio.iscoroutinefunction' is deprecated:DeprecationWarning:langgraph"
+)
+
 WORKER = """
 import sys
 from memoradb.integrations.langgraph import MemoraDBStore
