@@ -292,9 +292,23 @@ def test_windows_has_its_own_paths_and_quoting(home, monkeypatch):
         ]
         known = clients(LAUNCH)
     assert lines[:2] == ["& 'C:/O''B x/memoradb.exe' memory hook", '"C:/O\'B x/memoradb.exe" memory hook']
-    assert {shell_words(line)[0] for line in lines} == {"C:/O'B x/memoradb.exe"}
     assert all(map(is_hook_line, lines)) and known["cline"].files[2].path.suffix == ".ps1"
     assert known["zed"].files[0].path == home / "AppData/Roaming/Zed/settings.json"
+
+
+@given(
+    st.sampled_from([("linux", "sh"), ("win32", "sh"), ("win32", "cmd"), ("win32", "powershell")]),
+    st.sampled_from(["C:/bin/memoradb.exe", "C:/O'B x/memoradb.exe"]),
+    st.lists(st.sampled_from(["a", "ë", " ", "/", "'", "a\u2019", "&", ";", "$", "#"]), min_size=1).map("".join),
+)
+def test_a_hooks_command_is_read_as_it_was_written(system, program, folder):
+    """Installing again reads the excepted folders from it."""
+    platform, shell = system
+    command = [program, "memory", "hook", "--capture", "--except", folder]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(sys, "platform", platform)
+        line = shell_line(command, shell)
+        assert is_hook_line(line) and shell_words(line) == command
 
 
 @pytest.fixture

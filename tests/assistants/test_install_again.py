@@ -1,6 +1,7 @@
 """Installing again keeps every choice that is not given anew."""
 
 import json
+import os
 import random
 from itertools import pairwise
 
@@ -40,7 +41,8 @@ def written(name):
     capturing = [hook.words for hook in hooks_of(client) if "--capture" in hook.words]
     found = {pair for pair in pairwise(server) if pair[0] in ("--data", "--url", "--space", "--read-space")}
     for words in capturing:
-        found |= {("--capture",), *(pair for pair in pairwise(words) if pair[0] in ("--only", "--except"))}
+        folders = (pair for pair in pairwise(words) if pair[0] in ("--only", "--except"))
+        found |= {("--capture",), *((option, os.path.normpath(folder)) for option, folder in folders)}
     return found
 
 

@@ -17,6 +17,8 @@ from . import NAME
 Shell = Literal["sh", "powershell", "cmd"]
 
 _WORD: Final = r"""(?:'[^']*'|"[^"]*"|[^\s'";&|])+"""
+_QUOTE: Final = "['\u2018-\u201b]"
+"""What PowerShell takes for a single quote. In a quoted word, each is doubled."""
 _HOOK_LINE: Final = re.compile(
     rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook"
     rf"(?: --capture| --(?:data|client|only|except|space|read-space|url|token-file|ca-file)[ =]{_WORD})*"
@@ -84,7 +86,7 @@ def shell_line(command: list[str], windows_shell: Shell) -> str:
         return shlex.join(words)
 
     def quoted(word: str) -> str:
-        return f'"{word}"' if windows_shell == "cmd" else "'" + re.sub("['\u2018-\u201b]", r"\g<0>\g<0>", word) + "'"
+        return f'"{word}"' if windows_shell == "cmd" else "'" + re.sub(_QUOTE, r"\g<0>\g<0>", word) + "'"
 
     line = " ".join(word if re.fullmatch(r"[\w./:-]+", word) else quoted(word) for word in words)
     return f"& {line}" if line.startswith("'") else line
@@ -92,7 +94,13 @@ def shell_line(command: list[str], windows_shell: Shell) -> str:
 
 def shell_words(line: str) -> list[str]:
     """Return the command that ``shell_line`` has quoted."""
-    return shlex.split(re.sub(r"(?<=\w)''", "'\"'\"'", line[2:]) if line.startswith("& ") else line)
+
+    def unquoted(word: str) -> str:
+        if sys.platform == "win32" and re.fullmatch("'(?:[^']|'')*'", word):
+            return re.sub(rf"({_QUOTE})\1", r"\1", word[1:-1])
+        return "".join(shlex.split(word))
+
+    return [unquoted(word) for word in re.findall(_WORD, line)]
 
 
 def is_hook_line(line: str) -> bool:
