@@ -4,8 +4,8 @@ import os
 import socket
 import subprocess
 import sys
-from contextlib import suppress
-from urllib.request import ProxyHandler, build_opener
+from contextlib import closing, suppress
+from http.client import HTTPConnection
 
 import pytest
 
@@ -25,8 +25,10 @@ SAID = ["My sister Ines lives in Porto.", "I am allergic to shellfish.", "We dec
 @pytest.fixture(scope="module")
 def url():
     def is_up():
-        with suppress(OSError), build_opener(ProxyHandler({})).open(f"http://127.0.0.1:{port}/health"):
-            return True
+        with suppress(OSError), closing(HTTPConnection("127.0.0.1", port)) as connection:
+            connection.request("GET", "/health")
+            with connection.getresponse() as response:
+                return response.status == 200
 
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]

@@ -286,6 +286,7 @@ def test_only_the_segments_that_are_mostly_dead_are_written_again(tmp_path):
         assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected != []
 
 
+@pytest.mark.usefixtures("manual_jobs")  # a background checkpoint before the first write would replace the old one
 @pytest.mark.parametrize("name", ["67932ab-closed", "14e83bd-closed", "5c8d172-closed", "59da1a4-closed"])
 def test_a_checkpoint_of_an_earlier_format_loses_its_outgrown_indexes_and_keeps_its_state(name, tmp_path, monkeypatch):
     def search_files():
