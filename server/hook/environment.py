@@ -17,6 +17,6 @@ def capture_environment() -> str:
     """Return a checksum of this process's release, user, view of the file system and ``VARIABLES``."""
     user = os.environ.get("USERNAME") if sys.platform == "win32" else os.geteuid()
     # A container or a sandboxed service has other files under the same paths.
-    mounts = os.path.basename(os.path.realpath("/proc/self/ns/mnt"))
+    mounts = os.path.basename(os.path.realpath("/proc/self/ns/mnt")) if sys.platform == "linux" else ""
     values = [os.environ.get(name, "") for name in VARIABLES]
     return f"{zlib.crc32(ascii((__version__, user, mounts, values)).encode()):08x}"

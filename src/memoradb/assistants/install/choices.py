@@ -24,7 +24,6 @@ from memoradb.core.host.capture_scope import Scope, narrowest
 from memoradb.core.host.own_store import VARIABLE, own_store
 from memoradb.core.host.person import given_name, name_file
 from memoradb.server.client.assistant import Remote
-from memoradb.server.hook import REMOTE
 
 from ..hook.following import followed_scopes
 from ..installed import Problem, command_in, known_clients, option_in, parsed, scope_in, server_entry, values_in
@@ -192,11 +191,14 @@ def _choices_in(client: Client, kept: Scope) -> Choices | None:
 
 
 def _access_in(command: list[str]) -> Access:
-    url, token_file, ca_file = (option_in(command, name) for name in REMOTE)
-    if url:
-        return Access(remote=Remote(url, token_file or None, ca_file or None))
+    def path(option: str) -> str | None:
+        """On Windows, a hook's command has forward slashes where the server's has backslashes."""
+        return option_in(command, option).replace("/", os.sep) or None
+
+    if url := option_in(command, "--url"):
+        return Access(remote=Remote(url, path("--token-file"), path("--ca-file")))
     return Access(
-        data=option_in(command, "--data") or None,
+        data=path("--data"),
         spaces=values_in(command, "--space"),
         read_spaces=values_in(command, "--read-space"),
     )
