@@ -2,7 +2,6 @@
 
 import json
 import stat
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,6 +11,7 @@ from memoradb.exchange.importing import import_source
 from tests.cli.command import memoradb
 from tests.cli.importing import bring, db, write
 from tests.exchange.claude_records import Transcript
+from tests.windows.skips import not_on_windows
 
 __all__ = ["db"]  # a fixture
 
@@ -126,7 +126,7 @@ def test_marks_are_exported_and_imported_only_for_the_spaces_in_reach(db):
         assert [copy.memory.store(ADDRESS, space=space).status for space in ("ada", "bo")] == ["rejected", "created"]
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="has no modes")
+@not_on_windows("it has no modes")
 @pytest.mark.parametrize(
     "command",
     [

@@ -25,6 +25,11 @@ def slots(*items: int) -> np.ndarray:
     return np.array(items, np.int64)
 
 
+def opener_on(vfs, path=PATH):
+    """Return an opener for ``open_here``, which would put a drive before the path on Windows."""
+    return lambda _, **options: Engine.open(path, vfs=vfs, **options)
+
+
 def open_engine(vfs: MemoryVfs, durability: str = "strict", path: str = PATH) -> Engine:
     """Open the database on ``vfs`` without background threads."""
     return Engine.open(path, vfs=vfs, durability=durability, new_uuid=lambda: UUID, background=False)

@@ -1,7 +1,5 @@
 """What a salvage makes of a checkpoint that has lost files. ``test_every_file`` tries each kind of file."""
 
-from functools import partial
-
 import pytest
 
 from memoradb.core.errors import CorruptionError
@@ -9,11 +7,10 @@ from memoradb.database import open_here
 from memoradb.fuzz.thresholds import TINY, tiny
 from memoradb.storage.checkpoint.manifest import manifest_name, newest_manifests
 from memoradb.storage.disk.vfs_memory import MemoryVfs
-from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage
 from tests.storage.archives import in_memory
-from tests.storage.workload import PATH
+from tests.storage.workload import PATH, opener_on
 
 NODES = 200
 TARGET = "/saved"
@@ -36,7 +33,7 @@ def small_files(monkeypatch, manual_jobs):
 
 
 def opened(vfs, path=PATH):
-    return open_here(path, history="1B", opener=partial(Engine.open, vfs=vfs))
+    return open_here(path, history="1B", opener=opener_on(vfs, path))
 
 
 def rows(db, statement):

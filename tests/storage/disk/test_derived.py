@@ -74,7 +74,7 @@ def test_a_program_that_only_searches_leaves_the_index_repaired(path, folder, da
             assert (db.execute(WORDS).value(), db.execute(NEAR).value()) == (NODES // 10, 20)
             db.execute("CALL db.awaitIndexes(60)")
         assert check(str(path)).ok and len(latest_indexes(path)) == 2
-    assert [str(file) in line for line in caplog.messages] == [True]
+    assert [file.relative_to(path).as_posix() in line for line in caplog.messages] == [True]
 
 
 def test_a_rebuilt_vector_index_gets_its_graph_without_a_commit(tmp_path, monkeypatch, manual_jobs):

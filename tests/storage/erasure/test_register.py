@@ -320,7 +320,7 @@ def test_erase_status_and_the_receipt_name_each_kind_of_copy_until_it_is_clean(d
         assert holds(place) and state == "pending" and waiting.startswith(kind)
         title = waiting.partition(": ")[0]
         assert title in erased.output.partition("Still pending: ")[2]
-        assert _HOW_TO_FOLLOW[kind].format(store=f" --data {address[-1]}") in erased.output
+        assert _HOW_TO_FOLLOW[kind].format(store=f" --data {Path(address[-1]).as_posix()}") in erased.output
         assert f"{title}: may hold erased data" in command("status", *address).output
         gave_up = command("status", *address, "--give-up", title)
         if kind is Kind.MEMBER:

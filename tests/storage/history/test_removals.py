@@ -21,10 +21,9 @@ from memoradb.storage.checkpoint.manifest import PACKED, map_data
 from memoradb.storage.checkpoint.packed import cold_cache
 from memoradb.storage.checkpoint.readers import HistoryReaders
 from memoradb.storage.disk.vfs_memory import MemoryVfs
-from memoradb.storage.engine import Engine
 from memoradb.storage.log.segment import segment_name
 from tests import campaigns
-from tests.storage.workload import PATH
+from tests.storage.workload import PATH, opener_on
 from tests.traces import traces
 from tests.waiting import eventually
 
@@ -65,7 +64,7 @@ class SteppedVfs(MemoryVfs):
 
 
 def opened(vfs, clock):
-    return open_here(PATH, history=f"{SECONDS}s", clock=clock, opener=partial(Engine.open, vfs=vfs))
+    return open_here(PATH, history=f"{SECONDS}s", clock=clock, opener=opener_on(vfs))
 
 
 @cache

@@ -18,6 +18,7 @@ from tests.storage.internals import as_written
 from tests.storage.work import calls_to
 from tests.storage.workload import slots
 from tests.traces import traces
+from tests.windows.skips import not_on_windows
 
 ROWS = 2_000
 TAGS, NUMBERS = "['t' + i % 7, 'own ' + i]", "[i % 7, i]"
@@ -71,6 +72,7 @@ def test_single_writes_give_the_same_form_even_if_the_first_list_is_empty(item):
         assert read(db) == {i: [item] * (i % 3) for i in range(40)}
 
 
+@not_on_windows("it has no regions")
 @pytest.mark.usefixtures("chunks")
 @both
 def test_a_small_change_writes_only_the_last_items_and_the_others_stay_mapped(lists, tmp_path):
