@@ -27,8 +27,8 @@ from memoradb.core.tuning import allow_tuning
 
 from .workloads import KINDS, WORKLOADS, create, turn_over
 
-EARLY, LATE = 50, 150
-"""The turnovers after which memory is compared."""
+EARLY, LATE = 100, 200
+"""The turnovers after which memory is compared. Until about the 75th, the history fills up and modules are loaded."""
 WINDOW: Final = 24
 """Memory rises and falls between two passes that free it. With both search indexes it can alternate between 85
 and 95 MB, and a median then gives either."""
