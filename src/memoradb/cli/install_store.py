@@ -147,7 +147,7 @@ class Store:
             self._set_zone()
         if imported:
             self._import(imported)
-        if not self.is_read_only:
+        if follow is False or not self.is_read_only:
             self._follow(follow)
         if learner:
             self._choose_learner(learner)
