@@ -91,6 +91,15 @@ def test_an_assistant_that_only_reads_does_not_capture_beside_one_that_does():
     assert "Capture is off in codex" in output and "capture in gemini" in output and "(--capture)" not in output
 
 
+@pytest.mark.parametrize("option", ["--import", "--follow"])
+def test_an_assistant_that_only_reads_is_refused_what_would_write(option):
+    install("codex", "--yes", "--read-space", "team")
+    before = snapshot()
+    assert "may only read" in install("codex", "--yes", option, status=2)
+    assert snapshot() == before
+    install("codex", "--yes", "--space", "ada", option)
+
+
 def test_the_choices_in_the_files_of_the_last_release_are_kept(home):
     """That release kept no file of folders, and its program may have been elsewhere."""
     options = [("--data", str(home / "store")), ("--space", "work")]

@@ -5,12 +5,14 @@ import json
 import os
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
+from memoradb.assistants.hook.following import followed_scopes
 from memoradb.core.errors import AuthenticationError, ConfigurationError
 from memoradb.core.host.own_store import own_store
 from memoradb.server.client.assistant import Remote
@@ -24,6 +26,7 @@ from tests.server.served import serve
 from tests.server.several_databases import several
 from tests.waiting import eventually
 
+from .installing import install
 from .prompts import ASKED, CLAUDE, FACT, captured, transcript
 
 SECRET = "the-secret"
@@ -142,6 +145,20 @@ def test_capture_is_on_only_with_a_token_that_may_write(home, tmp_path, rights, 
         assert served.database.storage.position == position
     assert ("--capture" in (home / ".claude/settings.json").read_text()) == captures
     assert ("On: the tools; reminders; capture." in output) == captures != ("Capture is off in claude-code" in output)
+
+
+def test_a_token_that_only_reads_can_stop_following_but_not_start_it(home, tmp_path):
+    def install_with(name, *rights):
+        (tmp_path / "token").write_text(cli("token", "add", name, *rights, "--data", tmp_path / "data").stdout)
+        return partial(install, "claude-code", "--yes", "--url", served.http_url, "--token-file", tmp_path / "token")
+
+    with serve(path=tmp_path / "data") as served:
+        install_with("writer", "--space", "ada")("--follow")
+        assert followed_scopes()
+        as_reader = install_with("reader", "--read-only")
+        as_reader("--no-follow")
+        assert "may only read" in as_reader("--follow", status=2)
+        assert not followed_scopes()
 
 
 def test_the_installer_changes_nothing_without_a_valid_token(options, home):

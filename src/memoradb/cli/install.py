@@ -36,6 +36,7 @@ from .install_store import Store
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I am allergic to peanuts", and in a new
 session in the same folder ask "What am I allergic to?". If that fails, `memoradb doctor` says why."""
+TO_WRITE: Final = "install with --space, or with a token that may write"
 
 
 def given_by(
@@ -94,8 +95,7 @@ def run(
     read_only = [store for store in stores if store.is_read_only]
     may_capture = [name for name in with_hook if store_of[name] not in read_only]
     if refused := [name for name in with_hook if choices[name].captures and name not in may_capture]:
-        advice = "To capture, install with --space, or with a token that may write."
-        click.echo(f"Capture is off in {', '.join(refused)}, which may only read. {advice}", err=True)
+        click.echo(f"Capture is off in {', '.join(refused)}, which may only read. To capture, {TO_WRITE}.", err=True)
     if given.capture is None:
         for name, captures in questions.capture(may_capture, {} if given.reset else installation.choices).items():
             choices[name] = choices[name]._replace(captures=captures)
@@ -119,7 +119,7 @@ def run(
     store, *others = stores
     sources, imported, learner = list[Path](), list[Path](), None
     if not others:  # with several stores, it is unclear which one a question is about
-        if not store.is_read_only and (imports or (pending and imports is None)):
+        if imports or (pending and imports is None and not store.is_read_only):
             sources = history_sources(scope)
         imported = sources if imports or questions.imports(sources) else []
         if follow is None and not store.consent.is_given:
@@ -194,6 +194,8 @@ def _check(given: Given, stores: list[Store], model: str | None, reads_files: bo
             raise click.UsageError("A server's model is chosen on its machine, with `memoradb memory reembed`.")
         if given.access.remote:  # an upgrade must work while the server is away
             _check_server(remote)
+    if reads_files and stores[0].is_read_only:
+        raise click.UsageError(f"Your assistants may only read. For --import or --follow, {TO_WRITE}.")
 
 
 def _show_choices(choices: dict[str, Choices], own_name: str) -> None:
