@@ -84,7 +84,7 @@ def test_no_limit_widens_unless_an_option_says_so(home, name):
 
 
 def test_an_assistant_that_only_reads_does_not_capture_beside_one_that_does():
-    install("codex", "--yes", "--read-space", "team")
+    assert "Capture is off" not in install("codex", "--yes", "--read-space", "team")
     install("gemini", "--yes", "--reset")
     output = install("codex", "gemini", "--yes", "--capture")
     assert written("codex") == {("--read-space", "team")} and written("gemini") == {("--capture",)}
