@@ -147,6 +147,11 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
     return MemQLError(message, code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
 
 
+def is_refusal(error: Exception) -> bool:
+    """Return whether an error says that a known caller lacks a right."""
+    return isinstance(error, MemQLError) and error.gqlstatus in ("25G02", "42NFF")
+
+
 def authorize(caller: Caller, action: Action, is_read_only: bool = False) -> None:
     """Raise the ``refusal``, if there is one."""
     if error := refusal(caller, action, is_read_only):

@@ -6,6 +6,7 @@ import time
 from datetime import datetime
 from typing import Final
 
+from memoradb.core.caller import is_refusal
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
 from memoradb.core.host.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
 from memoradb.exchange.unknown_records import NotUnderstood
@@ -22,6 +23,8 @@ def cause_of(error: Exception) -> str:
     """Return one line about an error, without a user's words."""
     if isinstance(error, NotUnderstood):
         return " ".join(str(error).split())
+    if is_refusal(error):
+        return "This assistant may only read."
     if not isinstance(error, OF_THE_STORE):
         return f"It ended with {type(error).__name__}."
     text = error.message if isinstance(error, MemoraDBError) else f"{error}."

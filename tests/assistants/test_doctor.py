@@ -134,7 +134,7 @@ def test_the_first_release_is_told_to_install_again(home):
 
 def test_a_server_that_fails_is_quoted(home):
     install("zed", "--yes", "--data", put(home / "store/memoradb.json", "damaged").parent)
-    assert "The server fails" in (report := checked(1)) and "memoradb.json" in report
+    assert "The MCP server fails" in (report := checked(1)) and "memoradb.json" in report
 
 
 def test_a_holder_of_another_version_has_to_be_restarted(home, monkeypatch):

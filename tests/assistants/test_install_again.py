@@ -95,9 +95,31 @@ def test_an_assistant_that_only_reads_does_not_capture_beside_one_that_does():
 def test_an_assistant_that_only_reads_is_refused_what_would_write(option):
     install("codex", "--yes", "--read-space", "team")
     before = snapshot()
-    assert "may only read" in install("codex", "--yes", option, status=2)
+    assert "install with --space" in install("codex", "--yes", option, status=2)
     assert snapshot() == before
     install("codex", "--yes", "--space", "ada", option)
+
+
+@pytest.mark.parametrize("elsewhere", [("--read-space", "team"), ("--space", "bo"), ("--data", "other")])
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_following_lasts_only_while_an_assistant_writes_there(elsewhere, is_shared):
+    install("codex", *["gemini"] * is_shared, "--yes", "--follow")
+    assert ("no longer followed" in install("codex", "--yes", "--reset", *elsewhere)) != is_shared
+    assert ("are followed" in install("codex", "--yes", "--reset")) == is_shared
+    assert ("no longer followed" in install("codex", "--yes", "--no-follow")) == is_shared
+
+
+@pytest.mark.parametrize("verb", ["import", "follow"])
+def test_a_dry_run_names_the_files_that_it_would_read(home, verb):
+    put(home / ".claude/CLAUDE.md", "Indent with tabs.")
+    assert f"Would {verb}" not in install("codex", "--dry-run")
+    lines = install("codex", "--dry-run", f"--{verb}").splitlines()
+    assert [line.split()[1] for line in lines if line.startswith("Would") and ".claude" in line] == [f"{verb}:"]
+
+
+def test_the_history_is_offered_only_while_something_changes(home, terminal):
+    put(home / ".claude/CLAUDE.md", "Indent with tabs.")
+    assert [any("Import" in question for question in answering("codex")[0]) for _ in range(2)] == [True, False]
 
 
 def test_the_choices_in_the_files_of_the_last_release_are_kept(home):

@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import sys
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -13,7 +12,11 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.assistants.hook.following import followed_scopes
+from memoradb.assistants.install.choices import Installation
+from memoradb.assistants.installed import hooks_of, known_clients
+from memoradb.clients.setup.launch import shell_words
 from memoradb.core.errors import AuthenticationError, ConfigurationError
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.core.host.own_store import own_store
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.capture import capture
@@ -26,7 +29,7 @@ from tests.server.served import serve
 from tests.server.several_databases import several
 from tests.waiting import eventually
 
-from .installing import install
+from .installing import install, put
 from .prompts import ASKED, CLAUDE, FACT, captured, transcript
 
 SECRET = "the-secret"
@@ -147,18 +150,58 @@ def test_capture_is_on_only_with_a_token_that_may_write(home, tmp_path, rights, 
     assert ("On: the tools; reminders; capture." in output) == captures != ("Capture is off in claude-code" in output)
 
 
-def test_a_token_that_only_reads_can_stop_following_but_not_start_it(home, tmp_path):
-    def install_with(name, *rights):
+@pytest.fixture
+def writing(home, tmp_path):
+    """Install with capture and following. Return a function that puts a token with other rights into the file."""
+
+    def replace_token(name, *rights):
         (tmp_path / "token").write_text(cli("token", "add", name, *rights, "--data", tmp_path / "data").stdout)
-        return partial(install, "claude-code", "--yes", "--url", served.http_url, "--token-file", tmp_path / "token")
 
     with serve(path=tmp_path / "data") as served:
-        install_with("writer", "--space", "ada")("--follow")
-        assert followed_scopes()
-        as_reader = install_with("reader", "--read-only")
-        as_reader("--no-follow")
-        assert "may only read" in as_reader("--follow", status=2)
-        assert not followed_scopes()
+        replace_token("writer", "--space", "ada")
+        options = ["--url", served.http_url, "--token-file", tmp_path / "token"]
+        install("claude-code", "--yes", "--capture", "--follow", *options)
+        yield replace_token
+    dismiss(f"{own_store()}-remote")
+
+
+@pytest.mark.parametrize("options", [[], ["--no-follow"]])
+def test_a_token_that_only_reads_ends_following(writing, options):
+    assert followed_scopes()
+    writing("reader", "--read-only")
+    assert "no longer followed" in (output := install("claude-code", "--yes", *options))
+    assert "On: the tools; reminders.\n" in output and "peanuts" not in output
+    assert "a token that may write" in install("claude-code", "--yes", "--follow", status=2)
+    assert not followed_scopes()
+
+
+def test_a_wrong_token_turns_nothing_off(writing, tmp_path):
+    (tmp_path / "token").write_text("revoked")
+    assert "Capture is off" not in install("claude-code", "--yes", status=1)
+    assert followed_scopes() and Installation().choices["claude-code"].captures
+
+
+def test_the_doctor_tells_of_a_token_that_can_no_longer_capture(writing, home, tmp_path):
+    writing("reader", "--read-only")
+    assert "only read" in (ran := cli("doctor")).output and ran.exit_code == 1
+
+    path = transcript(tmp_path, {"type": "user", "message": {"content": "We deploy on Fridays."}})
+    event = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": path, "cwd": str(tmp_path)}
+    hook = next(hook.words for hook in hooks_of(known_clients()["claude-code"]) if "--capture" in hook.words)
+    subprocess.run(hook, input=json.dumps(event).encode(), check=True)
+    folder = HookFolder(f"{own_store()}-remote")
+    eventually(lambda: "may only read" in (folder.capture_problem() or ""))
+
+    install("claude-code", "--yes")
+    assert not folder.missed() and cli("doctor").exit_code == 0
+
+
+def test_the_undo_of_the_installers_import_works_as_printed(served, options, home):
+    put(home / ".claude/CLAUDE.md", "Indent with tabs.")
+    undo = install("claude-code", "--yes", "--import", *options).partition("To undo the import: memoradb ")[2]
+    assert served.database.memory.sources()
+    assert cli(*shell_words(undo.splitlines()[0])).exit_code == 0
+    assert not served.database.memory.sources()
 
 
 def test_the_installer_changes_nothing_without_a_valid_token(options, home):

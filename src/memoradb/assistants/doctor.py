@@ -143,6 +143,9 @@ class Doctor(ExitStack):
             else:
                 _check_key(store, of_server)
             self._tools[key] = self._serve(server, of_server)
+        if remote.url and launch.capture and remote.is_read_only():
+            advice = f"Give it a token that may write, or run `{NAME} install {name}` to turn capture off."
+            raise Problem(f"Capture is on, but {remote.url} lets this assistant only read. {advice}")
         for handler in handlers:
             _check_answer(invocation(handler, assistant.hooks.windows_shell, environment["PATH"]), environment)
         hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
@@ -196,7 +199,7 @@ def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, pa
     last_lines = " ".join(errors.read().decode(errors="replace").splitlines()[-3:])
     told = text_at(reply, "error.message") or text_at((value_at(reply, "result.content") or [{}])[0], "text")
     silent = "It gives no answer. Run the command in its entry to see why."
-    raise Problem(f"The server fails. {told or last_lines or silent}")
+    raise Problem(f"The MCP server fails. {told or last_lines or silent}")
 
 
 def _check_token(remote: Remote, token: str | None) -> None:

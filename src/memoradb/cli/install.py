@@ -22,11 +22,13 @@ from memoradb.assistants.install.choices import Access, Choices, Given, Installa
 from memoradb.assistants.install.clients import clients
 from memoradb.clients.setup import NAME
 from memoradb.clients.setup.client import Client
+from memoradb.clients.setup.files import shown
 from memoradb.clients.setup.launch import Launch, this_program
 from memoradb.core.errors import AuthenticationError
 from memoradb.core.host.capture_scope import Scope, absolute
 from memoradb.core.host.own_store import remote_store
 from memoradb.core.text.printable import printable
+from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.notes import drop_excluded
 
@@ -36,7 +38,8 @@ from .install_store import Store
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I am allergic to peanuts", and in a new
 session in the same folder ask "What am I allergic to?". If that fails, `memoradb doctor` says why."""
-TO_WRITE: Final = "install with --space, or with a token that may write"
+TRY_READING: Final = """Restart your assistants. They may only read, so try it with a question about what is stored.
+If that fails, `memoradb doctor` says why."""
 
 
 def given_by(
@@ -94,8 +97,10 @@ def run(
     with_hook = [name for name in choices if found[name].has_hook]
     read_only = [store for store in stores if store.is_read_only]
     may_capture = [name for name in with_hook if store_of[name] not in read_only]
-    if refused := [name for name in with_hook if choices[name].captures and name not in may_capture]:
-        click.echo(f"Capture is off in {', '.join(refused)}, which may only read. To capture, {TO_WRITE}.", err=True)
+    for name in with_hook:
+        if choices[name].captures and name not in may_capture:
+            advice = f"Install with --capture and {store_of[name].right_to_write}."
+            click.echo(f"Capture is off in {name}, which may only read. {advice}", err=True)
     if given.capture is None:
         for name, captures in questions.capture(may_capture, {} if given.reset else installation.choices).items():
             choices[name] = choices[name]._replace(captures=captures)
@@ -114,6 +119,7 @@ def run(
         _show_choices(choices, own_name)
         for each in capturing_stores:
             each.tell_of_readers(own_name)
+        _show_reading(history_sources(scope) if imports else [], Homes.here().files() if follow else [])
         return is_decided and edits.is_complete
 
     store, *others = stores
@@ -139,6 +145,7 @@ def run(
     installation.keep_name(own_name)
     done = edits.apply()
     _drop_notes(installation, {name: choices[name] for name in done})
+    _withdraw_unused()
     _compile_package()
     for each in stores:
         each.set_up(imported, follow, learner, model)
@@ -146,7 +153,8 @@ def run(
         set_up = {name: client for name, client in chosen.items() if client.is_installed}
         _report(set_up, may_capture, captured, stores, has_history=bool(sources and not imported))
     if done:
-        click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
+        notes = [f"{name}: {chosen[name].note}" for name in done if chosen[name].note]
+        click.echo("\n".join([*notes, TRY_READING if read_only == stores else TRY]))
     return is_decided and edits.is_complete and all(each.is_complete for each in stores)
 
 
@@ -195,7 +203,8 @@ def _check(given: Given, stores: list[Store], model: str | None, reads_files: bo
         if given.access.remote:  # an upgrade must work while the server is away
             _check_server(remote)
     if reads_files and stores[0].is_read_only:
-        raise click.UsageError(f"Your assistants may only read. For --import or --follow, {TO_WRITE}.")
+        advice = f"For --import or --follow, install with {stores[0].right_to_write}."
+        raise click.UsageError(f"Your assistants may only read. {advice}")
 
 
 def _show_choices(choices: dict[str, Choices], own_name: str) -> None:
@@ -208,6 +217,13 @@ def _show_choices(choices: dict[str, Choices], own_name: str) -> None:
         click.echo(printable(f"Options for {', '.join(names)}: {options}"))
     if own_name:
         click.echo(printable(f"Your name in shared spaces: {own_name}"))
+
+
+def _show_reading(imported: Iterable[Path], followed: Iterable[Path]) -> None:
+    """Print what would be read into the store."""
+    for verb, paths in (("import", imported), ("follow", followed)):
+        if listed := ", ".join(map(shown, paths)):
+            click.echo(printable(f"Would {verb}: {listed}"))
 
 
 def _compile_package() -> None:
@@ -232,9 +248,8 @@ def _remove(
     if done := edits.apply():
         click.echo("Your memories stay. `memoradb stop` ends what is still running.")
     _drop_notes(installation, dict.fromkeys(done, Choices()))
+    _withdraw_unused()
     is_last = not any(client.is_installed for client in clients(launch).values())
-    if is_last:
-        following.withdraw_all()
     for store in {before[name].access.directory for name in done if name in before}:
         if store:
             Store(store).stop_learning(list(clients(launch)) if is_last else done)
@@ -247,6 +262,13 @@ def _drop_notes(installation: Installation, changed: dict[str, Choices]) -> None
         before = installation.choices.get(name)
         if before and (before.captures, before.scope) != (chosen.captures, chosen.scope):
             drop_excluded(before.access.directory or remote_store(), name, chosen.scope if chosen.captures else None)
+
+
+def _withdraw_unused() -> None:
+    """End following wherever no assistant writes any longer. It would otherwise resume unasked if one came back."""
+    stores = _distinct(_store(chosen.access, Scope()) for chosen in Installation().choices.values())
+    if following.withdraw_others(each.consent for each in stores if each.consent.is_given and not each.is_read_only):
+        click.echo("The assistants' memory files are no longer followed into a store or space that none writes to.")
 
 
 def _report(

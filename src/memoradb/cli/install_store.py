@@ -27,10 +27,6 @@ from memoradb.server.client.assistant import Remote
 
 LEARNING_REQUESTS: Final = 20
 """The most requests a day for learning rules. It spreads the cost of a long imported history over several days."""
-SERVER_SECONDS: Final = 10
-"""The longest wait for a server to say whether a token may write."""
-_REFUSED: Final = ("25G02", "42NFF")
-"""The statuses of a write by a caller that may only read, and of one outside its spaces."""
 
 
 class Learner(NamedTuple):
@@ -85,16 +81,13 @@ class Store:
 
     @cached_property
     def is_read_only(self) -> bool:
-        """Whether the assistants may store nothing. A server is asked with a write that is rolled back."""
-        if not self.remote:
-            return self.has_only_read_spaces
-        try:
-            with self.remote.connect(seconds=SERVER_SECONDS) as database, database.begin() as transaction:
-                transaction.memory.store("A test of the right to write")
-                transaction.rollback()
-        except MemoraDBError as error:  # an upgrade must work while the server is away
-            return error.gqlstatus in _REFUSED
-        return False
+        """Whether the assistants may store nothing. While a server is away they may, so that an upgrade works."""
+        return self.remote.is_read_only() if self.remote else self.has_only_read_spaces
+
+    @property
+    def right_to_write(self) -> str:
+        """What an installation that may only read lacks."""
+        return "a token that may write" if self.remote else "--space"
 
     @property
     def consent(self) -> following.Consent:
@@ -199,7 +192,8 @@ class Store:
         from . import memory_import  # loads the engine
 
         remote, context = self.remote, click.get_current_context()
-        where = {"url": remote.url, "token": remote.token()} if remote else {"data": self.data}
+        where = {"url": remote.url} if remote else {"data": self.data}
+        context.meta["memoradb.token_file"] = remote and remote.token_file
         context.meta["memoradb.ca_file"] = remote and remote.ca_file
         options = {"has_folder": self.scope.has, "space": self.space or None}
         try:
@@ -212,6 +206,8 @@ class Store:
     def _follow(self, follow: bool | None) -> None:
         """Start or stop following. With None, it stays off, or goes on for the same files."""
         consent = self.consent
+        if follow is False and consent.is_given:
+            click.echo("The assistants' memory files are no longer followed. What was read stays.")
         if follow is False or (follow is None and not consent.is_given):
             consent.withdraw()
             return

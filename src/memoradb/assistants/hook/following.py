@@ -6,6 +6,7 @@ The consent is a file beside the watch list, and only ``memoradb install`` write
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable
 from pathlib import Path
 
 import msgspec
@@ -63,10 +64,12 @@ class Consent(msgspec.Struct):
         _forget(self.listed)
 
 
-def withdraw_all() -> None:
-    """Stop following, for every store."""
-    for listed in _watch_lists():
-        _forget(listed)
+def withdraw_others(kept: Iterable[Consent]) -> bool:
+    """Stop following, for every store and space but those of some consents. Return whether there was another."""
+    others = {*map(Path, _watch_lists())} - {Path(consent.listed) for consent in kept}
+    for listed in others:
+        _forget(str(listed))
+    return bool(others)
 
 
 def followed_scopes() -> list[Scope]:
