@@ -199,9 +199,9 @@ def test_the_doctor_tells_of_a_token_that_can_no_longer_capture(writing, home, t
 def test_the_undo_of_the_installers_import_works_as_printed(served, options, home):
     put(home / ".claude/CLAUDE.md", "Indent with tabs.")
     undo = install("claude-code", "--yes", "--import", *options).partition("To undo the import: memoradb ")[2]
-    assert served.database.memory.sources()
+    assert [source.memories for source in served.database.memory.sources()] == [1]
     assert cli(*shell_words(undo.splitlines()[0])).exit_code == 0
-    assert not served.database.memory.sources()
+    assert [source.memories for source in served.database.memory.sources()] == [0]
 
 
 def test_the_installer_changes_nothing_without_a_valid_token(options, home):
