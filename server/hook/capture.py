@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from memoradb.clients.registry import assistant_named
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.core.host.own_store import own_store
 from memoradb.core.host.repository import place_of
 from memoradb.exchange.capturing import Capture
@@ -21,7 +22,7 @@ from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.operations.repositories import follow_repository
 
 from .events import Event
-from .notes import open_turn
+from .notes import open_turn, start_before
 from .waiting import Waiting
 
 if TYPE_CHECKING:
@@ -68,6 +69,7 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     has_just_ended = not (event.loses_context or event.is_broken_off or event.ends_session)
     wanted = _in_scope(ended, event)
     session.is_late, session.is_delegated = event.is_noted, event.is_delegated
+    session.since = start_before(HookFolder(store), sent)
     session.has_earlier_turns = bool(read) and not event.records
     # Without its calls, a private turn withholds all that was stored until its end, which must then be known.
     session.has_calls = bool(read) or event.is_broken_off

@@ -3,12 +3,16 @@
 import json
 import os
 import random
+from datetime import UTC, datetime
+from functools import partial
 from itertools import pairwise
 
 import pytest
 
+import memoradb
 from memoradb.assistants.hook import command as hook
 from memoradb.assistants.hook.following import Consent, followed_scopes
+from memoradb.assistants.hook.missed import capture_or_note
 from memoradb.assistants.install.choices import Access, Installation
 from memoradb.assistants.install.clients import clients
 from memoradb.assistants.installed import command_in, hooks_of, known_clients, server_entry
@@ -19,7 +23,9 @@ from memoradb.clients.setup.launch import Launch
 from memoradb.core.host.capture_scope import Scope
 from memoradb.core.host.own_store import own_store
 from memoradb.core.host.person import given_name
+from memoradb.core.spaces import bound_to
 from memoradb.server.client.assistant import Remote
+from memoradb.server.hook.events import parse
 from tests.assistants.installing import answering, install, put, snapshot
 from tests.cli.command import memoradb as cli
 
@@ -84,11 +90,11 @@ def test_no_limit_widens_unless_an_option_says_so(home, name):
 
 
 def test_an_assistant_that_only_reads_does_not_capture_beside_one_that_does():
-    assert "Capture is off" not in install("codex", "--yes", "--read-space", "team")
+    assert "cannot capture" not in install("codex", "--yes", "--read-space", "team")
     install("gemini", "--yes", "--reset")
     output = install("codex", "gemini", "--yes", "--capture")
     assert written("codex") == {("--read-space", "team")} and written("gemini") == {("--capture",)}
-    assert "Capture is off in codex" in output and "capture in gemini" in output and "(--capture)" not in output
+    assert "codex may only read" in output and "capture in gemini" in output and "(--capture)" not in output
 
 
 @pytest.mark.parametrize("option", ["--import", "--follow"])
@@ -120,6 +126,86 @@ def test_a_dry_run_names_the_files_that_it_would_read(home, verb):
 def test_the_history_is_offered_only_while_something_changes(home, terminal):
     put(home / ".claude/CLAUDE.md", "Indent with tabs.")
     assert [any("Import" in question for question in answering("codex")[0]) for _ in range(2)] == [True, False]
+
+
+class Conversation:
+    """A session of Claude Code that goes on while MemoraDB is installed again."""
+
+    def __init__(self, home):
+        self.folder, self.path = put(home / "work/file", "").parent, put(home / "session.jsonl", "")
+
+    def say(self, text):
+        """Add a turn to the transcript, and return the event of its end for the hook that captures, if there is one."""
+        with self.path.open("a") as file:
+            for role, said in (("user", text), ("assistant", f"Noted: {text}")):
+                record = {"type": role, "uuid": said, "timestamp": datetime.now(UTC).isoformat()}
+                print(json.dumps(record | {"message": {"content": said}}), file=file)
+        chosen = Installation().choices.get("claude-code")
+        if not (chosen and chosen.captures):
+            return None
+        fields = {
+            "hook_event_name": "Stop",
+            "session_id": "s",
+            "transcript_path": str(self.path),
+            "cwd": str(self.folder),
+        }
+        limits = {"spaces": bound_to(chosen.access.spaces, chosen.access.read_spaces), "scope": chosen.scope}
+        event = parse(json.dumps(fields).encode())._replace(sent=datetime.now(UTC), **limits)
+        return partial(capture_or_note, event, chosen.access.directory)
+
+
+def prompts_in(store):
+    with memoradb.open(store) as database:
+        return sorted(database.execute("MATCH (m:Memory {speaker: 'user'}) RETURN m.content, m.space").rows)
+
+
+@pytest.mark.parametrize(
+    ("pause", "resume"),
+    [(["--no-capture"], ["--capture"]), (["--remove"], ["--capture"]), (["--except", "work"], ["--no-except", "work"])],
+)
+def test_what_was_said_while_capture_was_off_stays_out(home, pause, resume):
+    conversation = Conversation(home)
+    install("claude-code", "--yes", "--capture")
+    conversation.say("Before")()
+    install("claude-code", "--yes", *pause)
+    conversation.say("My diagnosis")
+    install("claude-code", "--yes", *resume)
+    conversation.say("Later")()
+    assert prompts_in(own_store()) == [("Before", None), ("Later", None)]
+
+
+def test_a_session_that_moves_to_another_space_or_store_leaves_its_turns_behind(home):
+    conversation = Conversation(home)
+    for text, *options in (("Mine", "--space", "ada"), ("Ours", "--space", "team"), ("Theirs", "--data", "other")):
+        install("claude-code", "--yes", "--capture", *options)
+        conversation.say(text)()
+    assert prompts_in(own_store()) == [("Mine", "ada"), ("Ours", "team")]
+    assert prompts_in(home / "other") == [("Theirs", "team")]
+
+
+def test_installing_again_loses_no_turn_that_waits(home):
+    conversation = Conversation(home)
+    conversation.say("Before the first installation")
+    install("claude-code", "--yes", "--capture")
+    waiting = conversation.say("Waiting")
+    install("claude-code", "--yes", "--except", "elsewhere")
+    waiting()
+    conversation.say("Without an event")
+    (home / ".claude.json").unlink()
+    assert "Up to date" not in install("claude-code", "--yes")
+    conversation.say("Last")()
+    expected = ["Before the first installation", "Last", "Waiting", "Without an event"]
+    assert [text for text, _ in prompts_in(own_store())] == expected
+
+
+def test_a_turn_from_before_a_change_can_still_be_taken_off_the_record(home):
+    conversation = Conversation(home)
+    install("claude-code", "--yes", "--capture")
+    conversation.say("My diagnosis")()
+    install("claude-code", "--yes", "--except", "elsewhere")
+    conversation.say("Don't remember that")()
+    with memoradb.open(own_store()) as database:
+        assert not database.memory.recall("diagnosis")
 
 
 def test_the_choices_in_the_files_of_the_last_release_are_kept(home):

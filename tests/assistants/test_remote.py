@@ -147,7 +147,7 @@ def test_capture_is_on_only_with_a_token_that_may_write(home, tmp_path, rights, 
         output = cli("install", "claude-code", "--yes", "--capture", *options).output
         assert served.database.storage.position == position
     assert ("--capture" in (home / ".claude/settings.json").read_text()) == captures
-    assert ("On: the tools; reminders; capture." in output) == captures != ("Capture is off in claude-code" in output)
+    assert ("On: the tools; reminders; capture." in output) == captures != ("claude-code may only read" in output)
 
 
 @pytest.fixture
@@ -177,7 +177,7 @@ def test_a_token_that_only_reads_ends_following(writing, options):
 
 def test_a_wrong_token_turns_nothing_off(writing, tmp_path):
     (tmp_path / "token").write_text("revoked")
-    assert "Capture is off" not in install("claude-code", "--yes", status=1)
+    assert "cannot capture" not in install("claude-code", "--yes", status=1)
     assert followed_scopes() and Installation().choices["claude-code"].captures
 
 

@@ -12,6 +12,7 @@ import json
 import os
 import shlex
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
@@ -26,11 +27,12 @@ from memoradb.clients.setup.files import shown
 from memoradb.clients.setup.launch import Launch, this_program
 from memoradb.core.errors import AuthenticationError
 from memoradb.core.host.capture_scope import Scope, absolute
+from memoradb.core.host.hook_folder import CAPTURED_AT, HookFolder
 from memoradb.core.host.own_store import remote_store
 from memoradb.core.text.printable import printable
 from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
-from memoradb.server.hook.notes import drop_excluded
+from memoradb.server.hook.notes import drop_excluded, start_anew
 
 from .install_files import Edits
 from .install_questions import Questions, history_sources
@@ -100,7 +102,7 @@ def run(
     for name in with_hook:
         if choices[name].captures and name not in may_capture:
             advice = f"Install with --capture and {store_of[name].right_to_write}."
-            click.echo(f"Capture is off in {name}, which may only read. {advice}", err=True)
+            click.echo(f"{name} may only read, and so cannot capture. {advice}", err=True)
     if given.capture is None:
         for name, captures in questions.capture(may_capture, {} if given.reset else installation.choices).items():
             choices[name] = choices[name]._replace(captures=captures)
@@ -144,7 +146,7 @@ def run(
     installation.keep_folders(choices)
     installation.keep_name(own_name)
     done = edits.apply()
-    _drop_notes(installation, {name: choices[name] for name in done})
+    _apply_to_sessions(installation, {name: choices[name] for name in done})
     _withdraw_unused()
     _compile_package()
     for each in stores:
@@ -247,7 +249,7 @@ def _remove(
     installation.keep_folders({})
     if done := edits.apply():
         click.echo("Your memories stay. `memoradb stop` ends what is still running.")
-    _drop_notes(installation, dict.fromkeys(done, Choices()))
+    _apply_to_sessions(installation, dict.fromkeys(done, Choices()))
     _withdraw_unused()
     is_last = not any(client.is_installed for client in clients(launch).values())
     for store in {before[name].access.directory for name in done if name in before}:
@@ -256,10 +258,15 @@ def _remove(
     return edits.is_complete
 
 
-def _drop_notes(installation: Installation, changed: dict[str, Choices]) -> None:
-    """Apply the clients' new choices to the sessions that wait."""
+def _apply_to_sessions(installation: Installation, changed: dict[str, Choices]) -> None:
+    """Apply the clients' new choices to the sessions that wait, and to those that go on or are resumed."""
+    now = datetime.now(UTC)
     for name, chosen in changed.items():
         before = installation.choices.get(name)
+        folder = HookFolder(chosen.access.directory or remote_store())
+        # What was said under other choices, or while the assistant was removed, was not meant for this place.
+        if chosen.captures and chosen != before and (before or folder.read(CAPTURED_AT)):
+            start_anew(folder, now)
         if before and (before.captures, before.scope) != (chosen.captures, chosen.scope):
             drop_excluded(before.access.directory or remote_store(), name, chosen.scope if chosen.captures else None)
 
