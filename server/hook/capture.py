@@ -69,7 +69,7 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     has_just_ended = not (event.loses_context or event.is_broken_off or event.ends_session)
     wanted = _in_scope(ended, event)
     session.is_late, session.is_delegated = event.is_noted, event.is_delegated
-    session.since = start_before(HookFolder(store), sent)
+    session.since = start_before(HookFolder(store), sent_at(event))  # for a broken turn, that of its prompt
     session.has_earlier_turns = bool(read) and not event.records
     # Without its calls, a private turn withholds all that was stored until its end, which must then be known.
     session.has_calls = bool(read) or event.is_broken_off
