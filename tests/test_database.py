@@ -1,13 +1,16 @@
 """The front door: opening, statements, errors, transactions, retries, threads, time limits."""
 
+import signal
 import threading
 from enum import Enum
+from functools import partial
 
 import numpy as np
 import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock, SystemClock
+from memoradb.core.concurrency import signals
 from memoradb.core.concurrency.cancellation import Cancellation
 from memoradb.core.errors import (
     Cancelled,
@@ -46,9 +49,12 @@ def count(db, pattern="(n)") -> int:
 # --- opening and closing
 
 
-def test_a_database_in_memory_opens_in_a_few_hundred_calls(monkeypatch):
+def test_a_database_in_memory_opens_in_a_few_hundred_calls(monkeypatch, request):
     # The cost of reading the real limit depends on how deeply the machine nests its control groups.
     monkeypatch.setattr("memoradb.core.host.machine.machine_memory", lambda: 2**34)
+    # Holding back a signal costs five calls, and earlier tests may have left handlers.
+    for number in set(signals._NUMBERS) - {signal.SIGINT, getattr(signal, "SIGALRM", None)}:
+        request.addfinalizer(partial(signal.signal, number, signal.signal(number, signal.SIG_DFL)))
     memoradb.open(None).close()
     opened = []
     assert calls(lambda: opened.append(memoradb.open(None))) < 700
