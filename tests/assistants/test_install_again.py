@@ -174,6 +174,15 @@ def test_what_was_said_while_capture_was_off_stays_out(home, pause, resume):
     assert prompts_in(own_store()) == [("Before", None), ("Later", None)]
 
 
+def test_what_was_said_after_declining_capture_stays_out(home):
+    conversation = Conversation(home)
+    for text, option in (("My diagnosis", "--no-capture"), ("Later", "--capture")):
+        install("claude-code", "--yes", option)
+        capture = conversation.say(text)
+    capture()
+    assert prompts_in(own_store()) == [("Later", None)]
+
+
 def test_a_session_that_moves_to_another_space_or_store_leaves_its_turns_behind(home):
     conversation = Conversation(home)
     for text, *options in (("Mine", "--space", "ada"), ("Ours", "--space", "team"), ("Theirs", "--data", "other")):
