@@ -135,7 +135,7 @@ class Conversation:
         self.folder, self.path = put(home / "work/file", "").parent, put(home / "session.jsonl", "")
 
     def say(self, text):
-        """Add a turn to the transcript, and return the event of its end for the hook that captures, if there is one."""
+        """Add a turn to the transcript. Return a function that captures it as the hook would, or None if none does."""
         with self.path.open("a") as file:
             for role, said in (("user", text), ("assistant", f"Noted: {text}")):
                 record = {"type": role, "uuid": said, "timestamp": datetime.now(UTC).isoformat()}
