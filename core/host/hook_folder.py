@@ -8,7 +8,8 @@
     turns/NAME.open        a session whose turn has begun (see ``open_turns``)
     queue/ID.queued        an event that the holder is to capture; its first line identifies that holder
     captured               when a turn was last captured, in seconds since 1970
-    starts                 when ``install`` has turned capture on again or changed it, in ISO 8601, one time to a line
+    starts                 when capture was turned on again or changed (see ``server.hook.starts``)
+    NAME.home              when a token file was last used to capture, and the space that it led to
     told                   the sessions that have heard of a failure
     tried                  its time is that of the last process that was started to mend one
     unstarted              a hook has waited longer for a new holder, which has not come up since
@@ -26,7 +27,7 @@ from .own_store import own_store
 
 CLOSED, BEGUN, FAILED = "closed", ".begun", ".failed"
 OPEN, ENDED, QUEUED = ".open", ".ended", ".queued"
-CAPTURED_AT, STARTS = "captured", "starts"
+CAPTURED_AT, STARTS, HOME = "captured", "starts", ".home"
 UNSTARTED = "unstarted"
 LATE = "late"
 """The line of the log for an event that got no answer in time."""

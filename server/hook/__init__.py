@@ -2,7 +2,8 @@
 
 ``events`` knows the assistants' formats, ``serving`` answers them, and ``delivery`` gets the text from
 ``memory.briefing`` and ``memory.remind``. That process imports only the constants here, ``environment`` and
-``open_turns``. ``notes`` and ``waiting`` keep track of a turn from its prompt on.
+``open_turns``. ``notes`` and ``waiting`` keep track of a turn from its prompt on, and ``starts`` of the
+times before which no turn is captured.
 
 ``capture`` stores an ended turn, and ``outcomes`` notes how that went. ``capture_queue`` runs both in the holder
 where it can; otherwise the hook starts a process for them.

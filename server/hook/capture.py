@@ -22,7 +22,8 @@ from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.operations.repositories import follow_repository
 
 from .events import Event
-from .notes import open_turn, start_before
+from .notes import open_turn
+from .starts import note_home, start_before
 from .waiting import Waiting
 
 if TYPE_CHECKING:
@@ -43,6 +44,8 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     home = ""
     if event.remote:  # there the token decides. The home's hidden memories must stay out of what is captured.
         home = database.execute("CALL db.spaces() YIELD access, home WHERE access = 'write' RETURN home").value()
+        if event.token_file:
+            note_home(HookFolder(store), event.remote, home)
     elif (spaces := event.spaces) is not None:
         home = spaces.home if spaces.home in spaces.write else None
     if home is None:
@@ -69,7 +72,8 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     has_just_ended = not (event.loses_context or event.is_broken_off or event.ends_session)
     wanted = _in_scope(ended, event)
     session.is_late, session.is_delegated = event.is_noted, event.is_delegated
-    session.since = start_before(HookFolder(store), sent_at(event))  # for a broken turn, that of its prompt
+    if start := start_before(HookFolder(store), sent_at(event)):  # for a broken turn, that of its prompt
+        session.is_too_early = lambda turn: start.is_after(turn, event.transcript)
     session.has_earlier_turns = bool(read) and not event.records
     # Without its calls, a private turn withholds all that was stored until its end, which must then be known.
     session.has_calls = bool(read) or event.is_broken_off

@@ -9,7 +9,7 @@ import msgspec
 
 from memoradb.clients.registry import assistant_named
 from memoradb.core.host.capture_scope import Scope
-from memoradb.core.host.hook_folder import OPEN, STARTS, HookFolder
+from memoradb.core.host.hook_folder import OPEN, HookFolder
 from memoradb.core.host.repository import place_of
 from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.waiting_prompts import file_name
@@ -96,17 +96,6 @@ def drop_excluded(store: str, client: str, scope: Scope | None) -> None:
         if found and found[0].client == client and not (scope and scope.has_open(found[0].folder)):
             folder.remove(name)
             Waiting(found[0], store).drop()
-
-
-def start_anew(folder: HookFolder, now: datetime) -> None:
-    """Keep later events from capturing the turns that have begun by now. A transcript still has them."""
-    folder.write(STARTS, f"{folder.read(STARTS)}{now.isoformat()}\n")
-
-
-def start_before(folder: HookFolder, sent: datetime) -> datetime | None:
-    """Return the last ``start_anew`` before an event. One that has waited since before a start keeps its turns."""
-    starts = map(datetime.fromisoformat, folder.read(STARTS).split())
-    return max((start for start in starts if start <= sent), default=None)
 
 
 def close_turn(folder: HookFolder, name: str, ended: datetime) -> None:

@@ -6,6 +6,7 @@ import random
 from datetime import UTC, datetime
 from functools import partial
 from itertools import pairwise
+from pathlib import Path
 
 import pytest
 
@@ -21,6 +22,7 @@ from memoradb.clients.registry import ASSISTANTS
 from memoradb.clients.setup import files
 from memoradb.clients.setup.launch import Launch
 from memoradb.core.host.capture_scope import Scope
+from memoradb.core.host.hook_folder import HookFolder
 from memoradb.core.host.own_store import own_store
 from memoradb.core.host.person import given_name
 from memoradb.core.spaces import bound_to
@@ -215,6 +217,46 @@ def test_a_turn_from_before_a_change_can_still_be_taken_off_the_record(home):
     conversation.say("Don't remember that")()
     with memoradb.open(own_store()) as database:
         assert not database.memory.recall("diagnosis")
+
+
+def test_a_transcript_without_times_is_captured_from_where_it_stood_at_the_change(home):
+    def say(session, *texts, is_captured=True):
+        path = home / f".cursor/projects/work/agent-transcripts/{session}/{session}.jsonl"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with path.open("a") as file:
+            for text in texts:
+                for role, said in (("user", text), ("assistant", f"Noted: {text}")):
+                    print(
+                        json.dumps({"role": role, "message": {"content": [{"type": "text", "text": said}]}}), file=file
+                    )
+        if is_captured:
+            fields = {"hook_event_name": "stop", "cursor_version": "3", "session_id": session}
+            capture_or_note(parse(json.dumps(fields | {"transcript_path": str(path)}).encode()), own_store())
+
+    install("cursor", "--yes", "--capture")
+    say("old", "Before")
+    install("cursor", "--yes", "--no-capture")
+    say("old", "My diagnosis", is_captured=False)
+    install("cursor", "--yes", "--capture")
+    say("old", "Later", "Later still")
+    say("new", "First", "Second")
+    say("old", "Last")
+    assert [text for text, _ in prompts_in(own_store())] == [
+        "Before",
+        "First",
+        "Last",
+        "Later",
+        "Later still",
+        "Second",
+    ]
+
+
+@pytest.mark.parametrize(("name", "cause"), [("starts/file", "cannot be written"), ("starts", "is damaged")])
+def test_capture_stays_off_if_its_start_cannot_be_recorded(home, name, cause):
+    install("claude-code", "--yes", "--no-capture")
+    put(Path(HookFolder(own_store()).path(name)), "[{")
+    assert cause in cli("install", "claude-code", "--yes", "--capture").exception.message
+    assert not Installation().choices["claude-code"].captures
 
 
 def test_the_choices_in_the_files_of_the_last_release_are_kept(home):

@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.assistants.hook.following import followed_scopes
+from memoradb.assistants.hook.missed import capture_or_note
 from memoradb.assistants.install.choices import Installation
 from memoradb.assistants.installed import hooks_of, known_clients
 from memoradb.clients.setup.launch import shell_words
@@ -241,6 +243,21 @@ def test_colleagues_capture_into_the_spaces_of_their_tokens(tmp_path):
         assert list(map(tuple, rows)) == [("ada", 2), ("bo", 2)]
         sessions = served.database.execute("MATCH (s:Session {turn: 'u1'}) RETURN s.id ORDER BY s.id").column("s.id")
         assert sessions == ["captured:s in ada", "captured:s in bo"]
+
+
+def test_a_session_leaves_its_turns_behind_when_the_token_in_its_file_leads_elsewhere(tmp_path, home):
+    said, token_file = [], tmp_path / "token"
+    with serve(path=tmp_path / "data") as served:
+        for name, space in (("first", "ada"), ("renewed", "ada"), ("ours", "team"), ("again", "ada")):
+            token_file.write_text(cli("token", "add", name, "--space", space, "--data", tmp_path / "data").stdout)
+            for role, text in (("user", name), ("assistant", f"Noted: {name}")):
+                now = datetime.now(UTC).isoformat()
+                said.append({"type": role, "uuid": text, "timestamp": now, "message": {"content": text}})
+            fields = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": transcript(tmp_path, *said)}
+            event = parse(json.dumps(fields).encode())._replace(remote=(served.http_url, str(token_file), ""))
+            capture_or_note(event, f"{own_store()}-remote")
+        rows = served.database.execute("MATCH (m:Memory {speaker: 'user'}) RETURN m.content, m.space").rows
+    assert sorted(rows) == [("again", "ada"), ("first", "ada"), ("ours", "team"), ("renewed", "ada")]
 
 
 def test_the_memory_commands_take_the_same_options(options):

@@ -32,7 +32,8 @@ from memoradb.core.host.own_store import remote_store
 from memoradb.core.text.printable import printable
 from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
-from memoradb.server.hook.notes import drop_excluded, start_anew
+from memoradb.server.hook.notes import drop_excluded
+from memoradb.server.hook.starts import start_anew
 
 from .install_files import Edits
 from .install_questions import Questions, history_sources
@@ -143,10 +144,11 @@ def run(
     if pending:
         questions.confirm(default=True)
 
+    _start_captures(installation, {name: choices[name] for name in pending})  # first, since it may fail
     installation.keep_folders(choices)
     installation.keep_name(own_name)
     done = edits.apply()
-    _apply_to_sessions(installation, {name: choices[name] for name in done})
+    _drop_waiting(installation, {name: choices[name] for name in done})
     _withdraw_unused()
     _compile_package()
     for each in stores:
@@ -249,7 +251,7 @@ def _remove(
     installation.keep_folders({})
     if done := edits.apply():
         click.echo("Your memories stay. `memoradb stop` ends what is still running.")
-    _apply_to_sessions(installation, dict.fromkeys(done, Choices()))
+    _drop_waiting(installation, dict.fromkeys(done, Choices()))
     _withdraw_unused()
     is_last = not any(client.is_installed for client in clients(launch).values())
     for store in {before[name].access.directory for name in done if name in before}:
@@ -258,15 +260,22 @@ def _remove(
     return edits.is_complete
 
 
-def _apply_to_sessions(installation: Installation, changed: dict[str, Choices]) -> None:
-    """Apply the clients' new choices to the sessions that wait, and to those that go on or are resumed."""
-    now = datetime.now(UTC)
+def _start_captures(installation: Installation, changed: dict[str, Choices]) -> None:
+    """Keep out what was said under other choices, or while an assistant was removed. It was not meant for the store."""
+    folders = dict[str, HookFolder]()
     for name, chosen in changed.items():
         before = installation.choices.get(name)
         folder = HookFolder(chosen.access.directory or remote_store())
-        # What was said under other choices, or while the assistant was removed, was not meant for this place.
         if chosen.captures and chosen != before and (before or folder.read(CAPTURED_AT)):
-            start_anew(folder, now)
+            folders[folder.store] = folder
+    for folder in folders.values():
+        start_anew(folder, datetime.now(UTC))
+
+
+def _drop_waiting(installation: Installation, changed: dict[str, Choices]) -> None:
+    """Drop the sessions that wait to be captured, if the clients' new choices leave them out."""
+    for name, chosen in changed.items():
+        before = installation.choices.get(name)
         if before and (before.captures, before.scope) != (chosen.captures, chosen.scope):
             drop_excluded(before.access.directory or remote_store(), name, chosen.scope if chosen.captures else None)
 

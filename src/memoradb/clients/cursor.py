@@ -82,5 +82,5 @@ ASSISTANT: Final = Assistant(
     reader=_Reader,
     loaded=lambda loader: loader.read_root("AGENTS.md", "CLAUDE.md"),
     variables=("CURSOR_AGENT",),
-    own_files=OwnFiles(past=Past("projects/*/agent-transcripts", _past)),
+    own_files=OwnFiles(past=Past("projects/*/agent-transcripts", _past, has_times=False)),
 )

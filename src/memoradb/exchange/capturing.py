@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from hashlib import blake2b
 from itertools import pairwise, zip_longest
@@ -220,8 +220,8 @@ class Capture:
         """Whether a person asks for the erased messages too."""
         self.is_late = False
         """Whether the turns have waited for this capture. An erasure in the meantime could not find them."""
-        self.since: datetime | None = None
-        """A turn that began earlier is not stored. It may still take stored ones off the record, or be rewound."""
+        self.is_too_early: Callable[[Turn], bool] = lambda _: False
+        """Such a turn is not stored. It may still take stored ones off the record, or be rewound."""
         self.has_earlier_turns = self.has_calls = True
         """What the client tells. A plugin sends only the latest turn, and mere events also lack its tool calls."""
         self.items: list[dict[str, Any]] = []
@@ -288,7 +288,7 @@ class Capture:
             self._leave_out(off_record, ended if read[-1].is_off_record else None, is_whole=False)
         prepared: list[tuple[Turn, list[_Entry]]] = []
         for (turn, keys, _), (_, following) in zip(keyed, with_following(read), strict=True):
-            if not (turn.is_off_record or (self.since and turn.began and turn.began < self.since)):
+            if not (turn.is_off_record or self.is_too_early(turn)):
                 prepared.append((turn, list(self._entries(turn, keys, worth_keeping(turn, following)))))
         known = sum(len(entries) for _, entries in prepared) + self.too_old
         added = self._store_entries(keyed, prepared, ended)

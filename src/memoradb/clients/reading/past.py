@@ -29,6 +29,8 @@ class Past(NamedTuple):
     pattern: str
     """Matches the folders or databases, from its home. Each is one source."""
     read: Callable[[Path], Iterator[PastSession]]
+    has_times: bool = True
+    """Whether the transcripts tell when each turn began."""
 
 
 def text_in(path: Path) -> str:
