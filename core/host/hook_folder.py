@@ -9,7 +9,7 @@
     queue/ID.queued        an event that the holder is to capture; its first line identifies that holder
     captured               when a turn was last captured, in seconds since 1970
     starts                 when capture was turned on again or changed (see ``server.hook.starts``)
-    NAME.home              when a token file was last used to capture, and the space that it led to
+    NAME.token             the space that a token file leads to, and since when; never the token
     told                   the sessions that have heard of a failure
     tried                  its time is that of the last process that was started to mend one
     unstarted              a hook has waited longer for a new holder, which has not come up since
@@ -27,7 +27,7 @@ from .own_store import own_store
 
 CLOSED, BEGUN, FAILED = "closed", ".begun", ".failed"
 OPEN, ENDED, QUEUED = ".open", ".ended", ".queued"
-CAPTURED_AT, STARTS, HOME = "captured", "starts", ".home"
+CAPTURED_AT, STARTS, TOKEN = "captured", "starts", ".token"
 UNSTARTED = "unstarted"
 LATE = "late"
 """The line of the log for an event that got no answer in time."""

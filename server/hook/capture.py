@@ -23,7 +23,7 @@ from memoradb.memory.operations.repositories import follow_repository
 
 from .events import Event
 from .notes import open_turn
-from .starts import note_home, start_before
+from .starts import start_before, start_of_home
 from .waiting import Waiting
 
 if TYPE_CHECKING:
@@ -41,11 +41,12 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     if event.is_unsaved:  # checked only now, since a client may create its transcript just after the hook
         return
     waiting = Waiting(event, store)
-    home = ""
+    home, notes = "", HookFolder(store)
+    starts = [start_before(notes, sent_at(event))]  # for a broken turn, that of its prompt
     if event.remote:  # there the token decides. The home's hidden memories must stay out of what is captured.
         home = database.execute("CALL db.spaces() YIELD access, home WHERE access = 'write' RETURN home").value()
         if event.token_file:
-            note_home(HookFolder(store), event.remote, home)
+            starts.append(start_of_home(notes, event, home))
     elif (spaces := event.spaces) is not None:
         home = spaces.home if spaces.home in spaces.write else None
     if home is None:
@@ -72,8 +73,7 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     has_just_ended = not (event.loses_context or event.is_broken_off or event.ends_session)
     wanted = _in_scope(ended, event)
     session.is_late, session.is_delegated = event.is_noted, event.is_delegated
-    if start := start_before(HookFolder(store), sent_at(event)):  # for a broken turn, that of its prompt
-        session.is_too_early = lambda turn: start.is_after(turn, event.transcript)
+    session.is_too_early = lambda turn: any(start and start.is_after(turn, event.transcript) for start in starts)
     session.has_earlier_turns = bool(read) and not event.records
     # Without its calls, a private turn withholds all that was stored until its end, which must then be known.
     session.has_calls = bool(read) or event.is_broken_off

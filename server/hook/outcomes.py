@@ -7,7 +7,15 @@ from datetime import datetime
 from typing import Final
 
 from memoradb.core.caller import is_refusal
-from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
+from memoradb.core.errors import (
+    AuthenticationError,
+    ConfigurationError,
+    ConnectionLost,
+    DatabaseLocked,
+    MemoraDBError,
+    OutcomeUnknown,
+    StorageError,
+)
 from memoradb.core.host.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
 from memoradb.exchange.unknown_records import NotUnderstood
 
@@ -15,7 +23,15 @@ from .notes import read_note
 
 ERROR_CHARACTERS_MAX: Final = 300
 
-OF_THE_STORE: Final = (StorageError, DatabaseLocked, ConfigurationError, OutcomeUnknown, OSError)
+OF_THE_STORE: Final = (
+    StorageError,
+    DatabaseLocked,
+    ConfigurationError,
+    OutcomeUnknown,
+    AuthenticationError,
+    ConnectionLost,
+    OSError,
+)
 """The errors that would meet any session. Their messages quote no memory, as that of a statement may."""
 
 

@@ -216,7 +216,7 @@ def test_the_doctor_says_how_to_replace_a_token_that_is_refused(options, home):
     assert cli("install", "cursor", "--yes", *options).exit_code == 0
     Path(options[options.index("--token-file") + 1]).write_text("another")
     report = cli("doctor")
-    assert report.exit_code == 1 and f"{options[1]} refuses" in report.output and "--token-file" in report.output
+    assert report.exit_code == 1 and f"{options[1]} refuses" in report.output and options[3] in report.output
 
 
 def test_the_window_command_leads_to_the_servers_window(served, options):
@@ -245,19 +245,33 @@ def test_colleagues_capture_into_the_spaces_of_their_tokens(tmp_path):
         assert sessions == ["captured:s in ada", "captured:s in bo"]
 
 
-def test_a_session_leaves_its_turns_behind_when_the_token_in_its_file_leads_elsewhere(tmp_path, home):
-    said, token_file = [], tmp_path / "token"
+@pytest.mark.parametrize("has_times", [True, False])
+def test_turns_go_only_to_the_space_that_the_token_file_led_to_when_they_were_said(tmp_path, home, has_times):
+    path, token_file = put(home / ".cursor/projects/work/agent-transcripts/s.jsonl", ""), tmp_path / "token"
+    store = f"{own_store()}-remote"
+
+    def say(text):
+        with path.open("a") as file:
+            for role, said in (("user", text), ("assistant", f"Noted: {text}")):
+                timed = {"type": role, "uuid": said, "timestamp": datetime.now(UTC).isoformat()}
+                print(json.dumps((timed if has_times else {"role": role}) | {"message": {"content": said}}), file=file)
+        fields = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": str(path)}
+        event = parse(json.dumps(fields).encode())._replace(remote=(served.http_url, str(token_file), ""))
+        capture_or_note(event, store)
+
     with serve(path=tmp_path / "data") as served:
-        for name, space in (("first", "ada"), ("renewed", "ada"), ("ours", "team"), ("again", "ada")):
+        for number, (name, space) in enumerate(
+            [("first", "ada"), ("renewed", "ada"), ("ours", "team"), ("back", "ada")]
+        ):
             token_file.write_text(cli("token", "add", name, "--space", space, "--data", tmp_path / "data").stdout)
-            for role, text in (("user", name), ("assistant", f"Noted: {name}")):
-                now = datetime.now(UTC).isoformat()
-                said.append({"type": role, "uuid": text, "timestamp": now, "message": {"content": text}})
-            fields = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": transcript(tmp_path, *said)}
-            event = parse(json.dumps(fields).encode())._replace(remote=(served.http_url, str(token_file), ""))
-            capture_or_note(event, f"{own_store()}-remote")
-        rows = served.database.execute("MATCH (m:Memory {speaker: 'user'}) RETURN m.content, m.space").rows
-    assert sorted(rows) == [("again", "ada"), ("first", "ada"), ("ours", "team"), ("renewed", "ada")]
+            os.utime(token_file, (number, number))
+            say(name)
+            cli("token", "revoke", name, "--data", tmp_path / "data")
+            with pytest.raises(AuthenticationError) as refused:
+                say(f"after {name}")
+            assert refused.value.message in HookFolder(store).capture_problem()
+        rows = served.database.execute("MATCH (m:Memory {speaker: 'user'}) RETURN m.space, m.content").rows
+    assert sorted(rows) == [*(("ada", text) for text in ("after first", "back", "first", "renewed")), ("team", "ours")]
 
 
 def test_the_memory_commands_take_the_same_options(options):

@@ -207,6 +207,8 @@ def _check_token(remote: Remote, token: str | None) -> None:
         remote.accepted_token(token)
     except AuthenticationError as error:
         advice = "Run `memoradb install` again, with --url and --token-file."
+        if remote.token_file:  # the sessions that wait name this file
+            advice = f"Put a valid token into {remote.token_file}."
         raise Problem(f"{remote.url} refuses this assistant. {error.message} {advice}") from None
     except MemoraDBError:
         return  # the assistant's own server meets it next, in its own environment

@@ -12,7 +12,6 @@ import json
 import os
 import shlex
 from collections.abc import Iterable
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
@@ -269,7 +268,7 @@ def _start_captures(installation: Installation, changed: dict[str, Choices]) -> 
         if chosen.captures and chosen != before and (before or folder.read(CAPTURED_AT)):
             folders[folder.store] = folder
     for folder in folders.values():
-        start_anew(folder, datetime.now(UTC))
+        start_anew(folder)
 
 
 def _drop_waiting(installation: Installation, changed: dict[str, Choices]) -> None:

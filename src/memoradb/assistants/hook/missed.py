@@ -19,6 +19,7 @@ from memoradb.server.hook.events import Event, parse
 from memoradb.server.hook.notes import as_text, close_turn, name_of, read_note
 from memoradb.server.hook.open_turns import end_broken_turns
 from memoradb.server.hook.outcomes import OF_THE_STORE, cause_of, note_failure, note_success
+from memoradb.server.hook.starts import note_event
 
 if TYPE_CHECKING:
     from memoradb.database import Database
@@ -36,6 +37,8 @@ def capture_or_note(event: Event, store: str) -> None:
     if not event.loses_context:
         close_turn(folder, name, sent)
     try:
+        if event.token_file:
+            note_event(folder, event)
         with _opened(event, store) as database:
             capture(database, event, store, sent)
     except Exception as error:
