@@ -172,7 +172,9 @@ def test_what_was_said_while_capture_was_off_stays_out(home, pause, resume):
     install("claude-code", "--yes", *pause)
     conversation.say("My diagnosis")
     install("claude-code", "--yes", *resume)
-    conversation.say("Later")()
+    waiting = conversation.say("Later")
+    install("claude-code", "--yes", "--except", "elsewhere")
+    waiting()
     assert prompts_in(own_store()) == [("Before", None), ("Later", None)]
 
 
